@@ -55,7 +55,7 @@ const stages = {
 
 /** The adapters with the libraries of clouds. Each is built once, as a file that any program loads at its first use. */
 const cloudAdapters = join(sources, 'core/ports/node/clouds')
-const clouds = ['aws', 'google']
+const clouds = ['aws', 'azure', 'google']
 
 type ModuleInfo = Pick<PluginContext, 'getModuleInfo'>
 

@@ -8,8 +8,8 @@ export const unused = (): never => {
 
 export const idlePorts = {
   resolver: { resolve: async () => [] },
-  keys: { sign: unused, token: unused, newPair: unused, certificate: unused },
-  clouds: { aws: unused, google: unused },
+  keys: { sign: unused, newPair: unused, certificate: unused },
+  clouds: { aws: unused, azure: unused, google: unused },
   programs: { run: unused },
   prober: { lookUp: unused, connect: unused, get: unused },
   watcher: { watch: () => ({ close: () => {} }) },

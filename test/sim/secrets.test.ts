@@ -99,6 +99,9 @@ function parseAll(settings, parse, invalid = /^$/) {
   return valid.filter(({ name }) => !/\.(oauth2|tls_config|proxy_)/.test(name))
 }
 
+// Virtual time does not wait for an import
+await nodeClouds().azure()
+
 it('prometheus.yml', options, async () => {
   // Alertmanagers are discovered by the same sections as targets
   const all = secretSettings(prometheusConfig, 'prometheus', host).filter(({ name }) => !/alerting.*_sd_/.test(name))

@@ -2,9 +2,10 @@
 import { PromhiveError } from '../base/errors.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { Secret } from '../base/secret.ts'
-import type { Api } from './api.ts'
+import type { AzureApplication, SendLogin } from '../ports/clouds.ts'
+import { bearerLogin, type Authorize } from './bearer.ts'
+import { libraryLogin } from './library-login.ts'
 import type { LoginPorts } from './login-ports.ts'
-import { Renewal } from './renewal.ts'
 
 /** The URLs of a cloud's Resource Manager API, and of the authority that issues its tokens. */
 type Cloud = Readonly<{ manager: string; authority: string }>
@@ -26,15 +27,8 @@ const clouds: Readonly<Record<string, Cloud>> = {
   AZUREUSGOVERNMENTCLOUD: governmentCloud,
 }
 
-/**
- * A token response. Most services give the remaining seconds in `expires_in`. The App Service gives the time of expiry
- * in `expires_on`, in seconds since 1970 or as a date.
- */
-type Token = Readonly<{ access_token?: string; expires_in?: number | string; expires_on?: number | string }>
-/** How long before its expiry a token is renewed. */
-const renewEarlyMs = 120_000
-/** The lifetime of signed assertions. */
-const assertionSeconds = 600
+/** Outside of Azure, nothing responds at the address of the metadata service. */
+const metadataUrl = 'http://169.254.169.254/'
 const metadataTimeoutMs = 5_000
 
 /**
@@ -57,9 +51,6 @@ export type AzureIdentity =
   | Readonly<{ kind: 'workload'; tenantId: string; clientId: string; tokenFile: string }>
   | Readonly<{ kind: 'machine'; clientId: string }>
   | Readonly<{ kind: 'sdk'; tenantId: string }>
-
-/** Returns authorization headers. */
-export type Authorize = (api: Api) => Promise<Record<string, string>>
 
 export type AzureAccount = Readonly<{
   environment: string
@@ -96,145 +87,82 @@ export function azureLogin(
  * @param defaultAuthority URL of the authority that issues tokens, unless the environment names another.
  */
 export function azureTokens(
-  identity: AzureIdentity,
+  configured: AzureIdentity,
   scope: string,
   defaultAuthority: string,
-  { clock, disk, environment, keys }: LoginPorts,
+  ports: LoginPorts,
 ): Authorize {
+  const { clock, disk, environment } = ports
   const env = (name: string): string => environment[name] ?? ''
+  const read = (path: string): string => decodeText(disk.read(path))
   const authority = (env('AZURE_AUTHORITY_HOST') || defaultAuthority).replace(/\/+$/, '')
+  const identity = configured.kind === 'sdk' ? identityOfEnvironment(configured.tenantId, env) : configured
 
-  const tokenUrl = (tenant: string): string => `${authority}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`
-  /** Requests a token with the application's credentials, which are in `form`. */
-  const clientToken = (api: Api, tenant: string, form: Readonly<Record<string, string>>): Promise<Token> => {
-    const body = new URLSearchParams({ grant_type: 'client_credentials', scope, ...form }).toString()
-    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
-    return api.json<Token>(tokenUrl(tenant), { method: 'POST', headers, body: new TextEncoder().encode(body) })
+  return bearerLogin('Azure', clock, async (api) => {
+    const library = await ports.clouds.azure()
+    if (identity.kind === 'machine')
+      return libraryLogin(api, (send) => library.machineToken(identity.clientId, scope, withoutProxy(send)))
+
+    const application = { authority, ...applicationOf(identity, env, read) }
+    return libraryLogin(api, (send) => library.applicationToken(application, scope, send))
+  })
+}
+
+type Lookup = (name: string) => string
+
+/** Chooses as Azure's SDK does, except that the Azure CLI is never run. */
+function identityOfEnvironment(givenTenantId: string, env: Lookup): Exclude<AzureIdentity, { kind: 'sdk' }> {
+  const ids = { tenantId: givenTenantId || env('AZURE_TENANT_ID'), clientId: env('AZURE_CLIENT_ID') }
+  if (env('AZURE_CLIENT_SECRET') !== '') return { kind: 'secret', ...ids, secret: env('AZURE_CLIENT_SECRET') }
+  if (env('AZURE_CLIENT_CERTIFICATE_PATH') !== '')
+    return {
+      kind: 'certificate',
+      ...ids,
+      file: env('AZURE_CLIENT_CERTIFICATE_PATH'),
+      keyFile: '',
+      password: env('AZURE_CLIENT_CERTIFICATE_PASSWORD'),
+      sendsChain: /^(1|true)$/i.test(env('AZURE_CLIENT_SEND_CERTIFICATE_CHAIN')),
+    }
+  if (env('AZURE_FEDERATED_TOKEN_FILE') !== '') return { kind: 'workload', ...ids, tokenFile: '' }
+  return { kind: 'machine', clientId: ids.clientId }
+}
+
+/** Reads the identity's files for each login, because they may be replaced. */
+function applicationOf(
+  identity: Exclude<AzureIdentity, { kind: 'sdk' | 'machine' }>,
+  env: Lookup,
+  read: Lookup,
+): Omit<AzureApplication, 'authority'> {
+  if (identity.kind === 'secret') {
+    const { tenantId, clientId, secret } = identity
+    return { tenantId, clientId, proof: { kind: 'secret', secret } }
   }
 
-  const assertionType = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer'
-  /** Logs in with a certificate that is registered for the application. Its key may be in the same PEM file. */
-  const certificateToken = (api: Api, settings: Extract<AzureIdentity, { kind: 'certificate' }>): Promise<Token> => {
-    const { clientId, tenantId, file, keyFile, password, sendsChain } = settings
-    const certificates = decodeText(disk.read(file))
+  if (identity.kind === 'certificate') {
+    const { tenantId, clientId, file, keyFile, password, sendsChain } = identity
+    const certificates = read(file)
     if (!certificates.includes('-----BEGIN CERTIFICATE-----'))
       throw new PromhiveError(
         'DISCOVERY',
         `${file} contains no certificate in PEM format: openssl pkcs12 -nodes converts a PKCS #12 file`,
       )
-    const privateKey = keyFile === '' ? certificates : decodeText(disk.read(keyFile))
-    const nowSeconds = Math.floor(clock.nowMs() / 1000)
-    const claims = {
-      iss: clientId,
-      sub: clientId,
-      nbf: nowSeconds,
-      exp: nowSeconds + assertionSeconds,
-      aud: tokenUrl(tenantId),
-    }
-    return clientToken(api, tenantId, {
-      client_id: clientId,
-      client_assertion_type: assertionType,
-      client_assertion: keys.token(claims, { certificates, privateKey, passphrase: password, sendsChain }),
-    })
+    const privateKey = keyFile === '' ? certificates : read(keyFile)
+    return { tenantId, clientId, proof: { kind: 'certificate', certificates, privateKey, password, sendsChain } }
   }
 
-  /** Logs in with the service account of a Kubernetes pod, which Azure trusts. */
-  const workloadToken = (
-    api: Api,
-    settings: Readonly<{ clientId: string; tenantId: string; tokenFile: string }>,
-  ): Promise<Token> => {
-    const clientId = settings.clientId || env('AZURE_CLIENT_ID')
-    const tenant = settings.tenantId || env('AZURE_TENANT_ID')
-    const file = settings.tokenFile || env('AZURE_FEDERATED_TOKEN_FILE')
-    if (clientId === '' || tenant === '' || file === '')
-      throw new PromhiveError(
-        'DISCOVERY',
-        'no workload identity: AZURE_CLIENT_ID, AZURE_TENANT_ID and AZURE_FEDERATED_TOKEN_FILE must be set',
-      )
-    return clientToken(api, tenant, {
-      client_id: clientId,
-      client_assertion_type: assertionType,
-      client_assertion: decodeText(disk.read(file)).trim(),
-    })
-  }
-
-  /**
-   * Logs in with the identity of the machine or the App Service, without a proxy. An empty `clientId` selects the
-   * default identity.
-   */
-  const machineToken = (api: Api, clientId: string): Promise<Token> => {
-    const query = new URLSearchParams({
-      resource: scope.replace(/\/\.default$/, ''),
-      ...(clientId !== '' && { client_id: clientId }),
-    }).toString()
-    const identityEndpoint = env('IDENTITY_ENDPOINT')
-    if (identityEndpoint !== '' && env('IDENTITY_HEADER') !== '')
-      return api.json<Token>(`${identityEndpoint}?api-version=2019-08-01&${query}`, {
-        headers: { 'x-identity-header': env('IDENTITY_HEADER') },
-        isDirect: true,
-      })
-    // Azure Arc sets these variables. Its machines lack the metadata service, and its agent has another protocol
-    if (identityEndpoint !== '' && env('IMDS_ENDPOINT') !== '')
-      throw new PromhiveError(
-        'CONFIG_INVALID',
-        'the managed identity of Azure Arc is not supported: log in with a client secret or a certificate',
-      )
-    const url = `http://169.254.169.254/metadata/identity/oauth2/token?api-version=2018-02-01&${query}`
-    return api.json<Token>(url, { headers: { metadata: 'true' }, timeoutMs: metadataTimeoutMs, isDirect: true })
-  }
-
-  const requestToken = (api: Api): Promise<Token> => {
-    switch (identity.kind) {
-      case 'secret':
-        return clientToken(api, identity.tenantId, { client_id: identity.clientId, client_secret: identity.secret })
-      case 'certificate':
-        return certificateToken(api, identity)
-      case 'workload':
-        return workloadToken(api, identity)
-      case 'machine':
-        return machineToken(api, identity.clientId)
-      case 'sdk':
-        if (env('AZURE_CLIENT_SECRET') !== '') {
-          const form = { client_id: env('AZURE_CLIENT_ID'), client_secret: env('AZURE_CLIENT_SECRET') }
-          return clientToken(api, identity.tenantId || env('AZURE_TENANT_ID'), form)
-        }
-        if (env('AZURE_CLIENT_CERTIFICATE_PATH') !== '')
-          return certificateToken(api, {
-            kind: 'certificate',
-            tenantId: identity.tenantId || env('AZURE_TENANT_ID'),
-            clientId: env('AZURE_CLIENT_ID'),
-            file: env('AZURE_CLIENT_CERTIFICATE_PATH'),
-            keyFile: '',
-            password: env('AZURE_CLIENT_CERTIFICATE_PASSWORD'),
-            sendsChain: /^(1|true)$/i.test(env('AZURE_CLIENT_SEND_CERTIFICATE_CHAIN')),
-          })
-        if (env('AZURE_FEDERATED_TOKEN_FILE') === '') return machineToken(api, env('AZURE_CLIENT_ID'))
-        // Empty fields are read from the environment
-        return workloadToken(api, { clientId: '', tenantId: identity.tenantId, tokenFile: '' })
-    }
-  }
-
-  const token = new Renewal<{ header: string; untilMs: number }>(clock, renewEarlyMs)
-  return async (api) => {
-    const { header } = await token.current(async () => {
-      const response = await requestToken(api)
-      if (!response.access_token) throw new PromhiveError('DISCOVERY', 'Azure gave no access token')
-      return { header: `Bearer ${response.access_token}`, untilMs: expiryMs(response, clock.nowMs()) }
-    })
-    return { authorization: header }
-  }
+  const clientId = identity.clientId || env('AZURE_CLIENT_ID')
+  const tenantId = identity.tenantId || env('AZURE_TENANT_ID')
+  const file = identity.tokenFile || env('AZURE_FEDERATED_TOKEN_FILE')
+  if (clientId === '' || tenantId === '' || file === '')
+    throw new PromhiveError(
+      'DISCOVERY',
+      'no workload identity: AZURE_CLIENT_ID, AZURE_TENANT_ID and AZURE_FEDERATED_TOKEN_FILE must be set',
+    )
+  return { tenantId, clientId, proof: { kind: 'assertion', assertion: read(file).trim() } }
 }
 
-/**
- * The time of expiry; the current time if the response gives none, so that the token is not reused.
- * Source: microsoft-authentication-library-for-go, TokenResponse.
- */
-function expiryMs({ expires_in, expires_on = '' }: Token, nowMs: number): number {
-  if (expires_in !== undefined && expires_in !== '') return nowMs + Number(expires_in) * 1000
-
-  const expiry = String(expires_on)
-  if (/^\d+$/.test(expiry)) return Number(expiry) * 1000
-  const hasTimeZone = /(Z|[+-]\d\d:\d\d)$/.test(expiry)
-  const dateMs = Date.parse(hasTimeZone ? expiry : `${expiry} UTC`)
-  return Number.isNaN(dateMs) ? nowMs : dateMs
+/** Through a proxy, a managed identity would be that of the proxy's machine. */
+function withoutProxy(send: SendLogin): SendLogin {
+  return (url, request) =>
+    send(url, { ...request, isDirect: true, ...(url.startsWith(metadataUrl) && { timeoutMs: metadataTimeoutMs }) })
 }

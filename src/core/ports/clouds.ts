@@ -7,13 +7,14 @@ import type { HttpRequest, HttpResponse } from './http.ts'
  */
 export interface Clouds {
   aws(): Promise<AwsLibrary>
+  azure(): Promise<AzureLibrary>
   google(): Promise<GoogleLibrary>
 }
 
 /** Sends a library's request with the proxy and TLS settings of a section. Any status is a result. */
 export type SendLogin = (
   url: string,
-  request: Pick<HttpRequest, 'method' | 'headers' | 'body' | 'isDirect'>,
+  request: Pick<HttpRequest, 'method' | 'headers' | 'body'> & Partial<Pick<HttpRequest, 'isDirect' | 'timeoutMs'>>,
 ) => Promise<HttpResponse>
 
 export interface AwsLibrary {
@@ -38,6 +39,24 @@ export type StsParameters = Readonly<Record<string, string | number | undefined>
 
 /** A bearer token; '' if the service gave none. */
 export type Token = Readonly<{ token: string; validForMs: number }>
+
+/** A `scope` is a resource and `/.default`. */
+export interface AzureLibrary {
+  applicationToken(application: AzureApplication, scope: string, send: SendLogin): Promise<Token>
+  /**
+   * Logs in with the managed identity of a virtual machine, an App Service, or a machine of Azure Arc.
+   * @param clientId '' for the default identity.
+   */
+  machineToken(clientId: string, scope: string, send: SendLogin): Promise<Token>
+}
+
+/** `authority` is the URL of the service that issues tokens, without a slash at the end. */
+export type AzureApplication = Readonly<{ authority: string; tenantId: string; clientId: string; proof: AzureProof }>
+/** How an application proves its identity. Certificates and keys are in PEM. */
+export type AzureProof =
+  | Readonly<{ kind: 'secret'; secret: string }>
+  | Readonly<{ kind: 'assertion'; assertion: string }>
+  | Readonly<{ kind: 'certificate'; certificates: string; privateKey: string; password: string; sendsChain: boolean }>
 
 export interface GoogleLibrary {
   logIn(key: GoogleKey, scope: string, send: SendLogin): Promise<Token>

@@ -11,25 +11,6 @@ export function nodeKeys(): Keys {
       const key = parsePrivateKey(privateKey, passphrase)
       return crypto().sign('sha256', Buffer.from(text), key).toString('base64')
     },
-    token(claims, { certificates, privateKey, passphrase, sendsChain }) {
-      const chain = certificates.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
-      const { fingerprint256 } = parseCertificate(chain[0] ?? certificates)
-      const key = parsePrivateKey(privateKey, passphrase)
-
-      // The fields are those of RFC 7515: `x5t#S256` is the certificate's fingerprint, and `x5c` the chain in Base64
-      const header = {
-        alg: 'PS256',
-        typ: 'JWT',
-        'x5t#S256': Buffer.from(fingerprint256.replaceAll(':', ''), 'hex').toString('base64url'),
-        ...(sendsChain && { x5c: chain.map((pem) => pem.replace(/-----[^-]+-----|\s/g, '')) }),
-      }
-      const encodePart = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
-      const signedText = `${encodePart(header)}.${encodePart({ ...claims, jti: crypto().randomUUID() })}`
-
-      const { RSA_PKCS1_PSS_PADDING: padding, RSA_PSS_SALTLEN_DIGEST: saltLength } = crypto().constants
-      const signature = crypto().sign('sha256', Buffer.from(signedText), { key, padding, saltLength })
-      return `${signedText}.${signature.toString('base64url')}`
-    },
     newPair() {
       return crypto().generateKeyPairSync('rsa', {
         modulusLength: 2048,

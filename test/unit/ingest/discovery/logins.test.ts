@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
 import { sendingClient } from '../../../../src/storage/remote-write/signed-client.ts'
 import { googleLogin } from '../../../../src/core/cloud/google.ts'
 import { loadConfig } from '../../../../src/config/prometheus-config.ts'
@@ -14,11 +14,13 @@ import { defaultHttpClientOptions } from '../../../../src/core/model/http-option
 import type { Http } from '../../../../src/core/ports/http.ts'
 import { memoryFiles } from '../../../support/config-files.ts'
 import { discoveryBench } from '../../../support/discovery/discovery.ts'
-import { shortCertificate, shortKey } from '../../../support/odd-certificates.ts'
+import { clientCertificate } from '../../../support/certificates.ts'
+import { shortKey } from '../../../support/odd-certificates.ts'
 
 // Virtual time does not wait for an import
-await discoveryBench().ports.clouds.google()
+await Promise.all([discoveryBench().ports.clouds.azure(), discoveryBench().ports.clouds.google()])
 
+const rsaKey = discoveryBench().ports.keys.newPair().privateKey
 const directory = mkdtempSync(join(tmpdir(), 'promhive-logins-'))
 afterAll(() => rmSync(directory, { recursive: true }))
 const written = (name: string, text: string): string => {
@@ -27,26 +29,26 @@ const written = (name: string, text: string): string => {
 }
 const json = (value: unknown) => ({ status: 200, body: new TextEncoder().encode(JSON.stringify(value)) })
 
-const startMs = 1_700_000_000_000
+/** Stops the real clock, with which the library compares a token's expiry. Returns the second an hour later. */
+function stopClock(): number {
+  vi.useFakeTimers({ toFake: ['Date'], now: 1_700_000_000_000 })
+  onTestFinished(() => void vi.useRealTimers())
+  return 1_700_003_600
+}
+
 it.each([
-  ['in seconds from now', { expires_in: 3600 }, 3480],
-  ['in seconds from now, as text', { expires_in: '3600' }, 3480],
-  ['as seconds since 1970, as the App Service does', { expires_on: String(startMs / 1000 + 3600) }, 3480],
-  ['as a date', { expires_on: '11/14/2023 23:13:20' }, 3480],
-  ['as a date with a zone', { expires_on: '2023-11-15T00:13:20+01:00' }, 3480],
-  ['not at all', {}, 0],
+  ['as seconds since 1970', (seconds) => ({ expires_on: String(seconds) }), 3480],
+  ['as a date', (seconds) => ({ expires_on: new Date(seconds * 1000).toISOString() }), 3480],
+  ['not at all', () => ({}), 0],
 ])('Azure says when a token ends: %s', async (_, end, seconds) => {
   const { network, ports, clock } = discoveryBench()
+  const expirySeconds = stopClock()
   let given = 0
-  network.serve('service:8080', ({ url, headers }) => {
-    expect([url.searchParams.get('resource'), headers['x-identity-header']]).toEqual(['https://x', 'h'])
-    return json({ access_token: `t${++given}`, ...end })
+  network.serve('169.254.169.254', ({ url, headers }) => {
+    expect([url.searchParams.get('resource'), headers['metadata']]).toEqual(['https://x', 'true'])
+    return json({ access_token: `t${++given}`, resource: 'https://x', ...end(expirySeconds) })
   })
-  const environment = { IDENTITY_ENDPOINT: 'http://service:8080/token', IDENTITY_HEADER: 'h' }
-  const authorize = azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', {
-    ...ports,
-    environment,
-  })
+  const authorize = azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', ports)
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const token = async (): Promise<string> => {
     const asked = authorize(api)
@@ -70,7 +72,7 @@ it('Azure: a certificate that the environment names', async () => {
   const environment = {
     AZURE_TENANT_ID: 'tenant',
     AZURE_CLIENT_ID: 'client',
-    AZURE_CLIENT_CERTIFICATE_PATH: written('azure.pem', `${shortCertificate}\n${shortKey}`),
+    AZURE_CLIENT_CERTIFICATE_PATH: written('azure.pem', `${clientCertificate}\n${rsaKey}`),
     AZURE_FEDERATED_TOKEN_FILE: '/no/such/file', // the certificate comes first
   }
   const authorize = azureTokens({ kind: 'sdk', tenantId: '' }, 'https://x/.default', 'https://home', {
@@ -87,15 +89,25 @@ it('Azure: a certificate that the environment names', async () => {
   expect(claims).toMatchObject({ iss: 'client', sub: 'client', aud: 'https://home/tenant/oauth2/v2.0/token' })
 })
 
-it('Azure: says that the identity of Azure Arc is not supported', async () => {
-  const { ports, clock } = discoveryBench()
-  const environment = { IDENTITY_ENDPOINT: 'http://agent:40342/token', IMDS_ENDPOINT: 'http://agent:40342' }
-  const authorize = azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', {
-    ...ports,
-    environment,
+it('Azure: a workload identity, whose file is read for each login', async () => {
+  const { network, ports, clock } = discoveryBench()
+  network.serve('own-authority', ({ url, body }) => {
+    const form = new URLSearchParams(new TextDecoder().decode(body))
+    return json({ access_token: `${url.pathname} ${form.get('client_id')} ${form.get('client_assertion')}` })
   })
+  const environment = {
+    AZURE_AUTHORITY_HOST: 'https://own-authority/',
+    AZURE_TENANT_ID: 'tenant',
+    AZURE_CLIENT_ID: 'client',
+    AZURE_FEDERATED_TOKEN_FILE: join(directory, 'federated'),
+  }
+  const authorize = azureTokens({ kind: 'sdk', tenantId: '' }, 'x', 'https://home', { ...ports, environment })
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
-  await expect(authorize(api)).rejects.toThrow('Azure Arc is not supported')
+  for (const token of ['first', 'second']) {
+    written('federated', `${token}\n`)
+    const [headers] = await Promise.all([authorize(api), clock.advance(1_000)])
+    expect(headers).toEqual({ authorization: `Bearer /tenant/oauth2/v2.0/token client ${token}` })
+  }
 })
 
 /** Notes for each request whether the environment's proxy may take it. */
@@ -121,7 +133,7 @@ function noting(http: Http, seen: Map<string, boolean>): Http {
 const googleKey = JSON.stringify({
   type: 'service_account',
   client_email: 'e',
-  private_key: discoveryBench().ports.keys.newPair().privateKey,
+  private_key: rsaKey,
   token_uri: 'https://google/token',
 })
 const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: 'https://api'}}],
@@ -198,19 +210,17 @@ it.each<[section: string, through: Record<string, boolean>]>([
 
 it.each(['Azure', 'Google'])('%s: while its renewal fails, a token is used until it expires', async (cloud) => {
   const { network, ports, clock } = discoveryBench()
+  const expirySeconds = stopClock()
   let requests = 0
-  network.serve('service:8080', () =>
-    ++requests === 1 ? json({ access_token: 't', expires_in: 3600 }) : { ...json({}), status: 500 },
+  network.serve('169.254.169.254', () =>
+    ++requests === 1
+      ? json({ access_token: 't', expires_in: 3600, expires_on: expirySeconds, resource: 'https://x' })
+      : { ...json({}), status: 500 },
   )
-  const environment = {
-    IDENTITY_ENDPOINT: 'http://service:8080/token',
-    IDENTITY_HEADER: 'h',
-    GCE_METADATA_HOST: 'service:8080',
-  }
   const authorize =
     cloud === 'Azure'
-      ? azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', { ...ports, environment })
-      : googleLogin({ ...ports, environment }, 'x')
+      ? azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', ports)
+      : googleLogin(ports, 'x')
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const after = async (seconds: number) => {
     await clock.advance(seconds * 1000)

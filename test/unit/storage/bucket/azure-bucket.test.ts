@@ -21,7 +21,7 @@ function bucketOn(yaml: string, handler: HostHandler) {
   network.serve('azure', handler)
   network.serve('a.azure', handler)
   const ports = testPorts(clock, simulatedDisk(seededRng(1)), network.http('here'))
-  return bucketOf(yaml, { ...ports, environment: { AZURE_AUTHORITY_HOST: 'http://azure' } })
+  return bucketOf(yaml, { ...ports, environment: { AZURE_AUTHORITY_HOST: 'https://azure' } })
 }
 
 it('signs as Azure wants it', () => {

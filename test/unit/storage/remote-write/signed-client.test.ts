@@ -11,7 +11,7 @@ import { memoryFiles } from '../../../support/config-files.ts'
 import { discoveryBench } from '../../../support/discovery/discovery.ts'
 
 // Virtual time does not wait for an import
-await discoveryBench().ports.clouds.google()
+await Promise.all([discoveryBench().ports.clouds.azure(), discoveryBench().ports.clouds.google()])
 
 const id = '00000000-0000-0000-0000-000000000001'
 const key = join(mkdtempSync(join(tmpdir(), 'google-')), 'key.json')

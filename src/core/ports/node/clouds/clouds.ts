@@ -5,6 +5,7 @@ import type { Clouds } from '../../clouds.ts'
 export function nodeClouds(): Clouds {
   return {
     aws: () => import('./aws.ts'),
+    azure: () => import('./azure.ts'),
     google: () => import('./google.ts'),
   }
 }
