@@ -7,9 +7,11 @@ import {
   PluggableAuthClient,
   UserRefreshClient,
   type AuthClient,
-  type AuthClientOptions,
+  type OAuth2ClientOptions,
 } from 'google-auth-library'
 import type { GoogleKey, SendLogin, Token } from '../../clouds.ts'
+
+type ClientOptions = Pick<OAuth2ClientOptions, 'transporterOptions'>
 
 const defaultTokenUrl = 'https://oauth2.googleapis.com/token'
 
@@ -33,7 +35,7 @@ export async function logIn(key: GoogleKey, scope: string, send: SendLogin): Pro
   return { token: token ?? '', validForMs: (client.credentials.expiry_date ?? 0) - Date.now() }
 }
 
-function clientFor(key: GoogleKey, scope: string, tokenUrl: string, options: AuthClientOptions): AuthClient {
+function clientFor(key: GoogleKey, scope: string, tokenUrl: string, options: ClientOptions): AuthClient {
   if (key.type === 'external_account') return externalClient(key, { ...options, scopes: [scope] })
 
   const client =
@@ -45,7 +47,7 @@ function clientFor(key: GoogleKey, scope: string, tokenUrl: string, options: Aut
 }
 
 /** Workload identity federation. `ExternalAccountClient.fromJSON` would print a warning for each login. */
-function externalClient(key: GoogleKey, options: AuthClientOptions & Readonly<{ scopes: string[] }>): AuthClient {
+function externalClient(key: GoogleKey, options: ClientOptions & Readonly<{ scopes: string[] }>): AuthClient {
   const source = key.credential_source ?? {}
   let Client: new (settings: never) => AuthClient = IdentityPoolClient
   if ('environment_id' in source) Client = AwsClient
