@@ -24,6 +24,20 @@ describe.skipIf(minioMissing !== '')(`minio${minioMissing === '' ? '' : ` (${min
   }
   bucketConformance('minio', open, 1_005)
 
+  it('logs in with the keys of a credential_process', async () => {
+    const disk = simulatedDisk(seededRng(1))
+    const keys = JSON.stringify({ Version: 1, AccessKeyId: minio.key, SecretAccessKey: minio.secret })
+    disk.write('/config', Buffer.from(`[default]\ncredential_process = echo '${keys}'`))
+    const yaml = `type: S3\nconfig: { bucket: blocks, endpoint: '${minio.endpoint}', insecure: true }`
+    const bucket = bucketOf(yaml, {
+      ...testPorts(nodeClock(), disk, nodeHttp({ environment: {}, userAgent: 'test' })),
+      environment: { AWS_CONFIG_FILE: '/config', AWS_EC2_METADATA_DISABLED: 'true' },
+    })
+    await bucket.put('by-program', uploadOf(Uint8Array.of(1)))
+    expect([...(await bucket.get('by-program'))]).toEqual([1])
+    await bucket.close()
+  })
+
   it('lists when objects were written', async () => {
     const bucket = await open()
     await bucket.put('dated', uploadOf(Uint8Array.of(1)))
