@@ -1,9 +1,8 @@
 // `debug pprof|metrics|all`: writes profiles and metrics of a server to an archive. Source: prometheus
 // cmd/promtool/debug.go, archive.go.
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { appendAll } from '../../core/base/append-all.ts'
+import { createTar, type TarFileInput } from 'nanotar'
 import { messageOf } from '../../core/base/errors.ts'
-import { utf8Bytes } from '../../core/base/bytes.ts'
 import type { Http } from '../../core/ports/http.ts'
 import { checkProfile } from '../../../protocols/pprof/profile.ts'
 import { serverOf } from './api-client.ts'
@@ -39,20 +38,6 @@ const bodyBytesMax = 1 << 30
 /** How many characters of a refusal an error shows. */
 const errorLengthMax = 500
 
-const tarBlockBytes = 512
-/** The positions of the fields in the header of a file (POSIX ustar). */
-const tarOffsets = {
-  name: 0,
-  mode: 100,
-  uid: 108,
-  gid: 116,
-  size: 124,
-  mtime: 136,
-  checksum: 148,
-  type: 156,
-  magic: 257,
-}
-
 export async function debug(
   subject: DebugSubject,
   server: string,
@@ -61,17 +46,16 @@ export async function debug(
 ): Promise<ExitCode> {
   const { base, options } = serverOf({ url: server, httpConfigFile }, io)
   const client = io.http.client(options)
-  const parts: Uint8Array[] = []
+  const files: TarFileInput[] = []
   try {
     for (const { path, file, isProfile } of subjects[subject]) {
       const url = `${base}${path}`
       io.print(`collecting: ${url}`)
       const body = await get(url)
-      const bytes = isProfile ? unzippedProfile(body) : body
-      appendAll(parts, tarEntry(file, bytes))
+      files.push({ name: file, data: isProfile ? unzippedProfile(body) : body })
     }
-    // Two blocks of zeros end a tar archive
-    io.write(archive, gzipSync(Buffer.concat([...parts, new Uint8Array(2 * tarBlockBytes)])))
+    // Two blocks of zeros end a tar archive, but the library's padding may be shorter
+    io.write(archive, gzipSync(Buffer.concat([createTar(files), new Uint8Array(2 * 512)])))
     io.print(`Compiling debug information complete, all files written in ${JSON.stringify(archive)}.`)
     return exitCodes.success
   } catch (thrown) {
@@ -107,32 +91,4 @@ function unzippedProfile(body: Uint8Array): Uint8Array {
   } catch (thrown) {
     throw new Error(`error post-processing HTTP response body: parsing profile: ${messageOf(thrown)}`)
   }
-}
-
-/** One file of a tar archive: a block with its header, its bytes, and zeros up to the end of a block. */
-function tarEntry(name: string, bytes: Uint8Array): Uint8Array[] {
-  const header = new Uint8Array(tarBlockBytes)
-  const put = (offset: number, text: string): void => header.set(utf8Bytes(text), offset)
-  const octal = (value: number, digits: number): string => `${value.toString(8).padStart(digits, '0')}\0`
-  const shortNumber = (value: number): string => octal(value, 7)
-  const longNumber = (value: number): string => octal(value, 11)
-  const regularFileType = '0'
-
-  put(tarOffsets.name, name)
-  put(tarOffsets.mode, shortNumber(0o666))
-  put(tarOffsets.uid, shortNumber(0))
-  put(tarOffsets.gid, shortNumber(0))
-  put(tarOffsets.size, longNumber(bytes.length))
-  put(tarOffsets.mtime, longNumber(0))
-  put(tarOffsets.type, regularFileType)
-  // "ustar", a zero byte, and the version "00"
-  put(tarOffsets.magic, 'ustar\x0000')
-
-  // The checksum is the sum of the header's bytes, in which its own field counts as spaces
-  put(tarOffsets.checksum, ' '.repeat(8))
-  const checksum = header.reduce((sum, byte) => sum + byte, 0)
-  put(tarOffsets.checksum, `${octal(checksum, 6)} `)
-
-  const paddingBytes = (tarBlockBytes - (bytes.length % tarBlockBytes)) % tarBlockBytes
-  return [header, bytes, new Uint8Array(paddingBytes)]
 }
