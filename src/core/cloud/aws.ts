@@ -21,7 +21,7 @@ import type { SigV4Options } from '../model/http-options.ts'
 import { withRetries, type Api } from './api.ts'
 import { libraryLogin } from './library-login.ts'
 import type { LoginPorts } from './login-ports.ts'
-import { Renewal } from './renewal.ts'
+import { Renewal } from '../ports/renewal.ts'
 import { readXml } from './xml.ts'
 
 type OptionalSetting = 'useFipsStsEndpoint' | 'sessionName' | 'tags'

@@ -3,7 +3,7 @@ import { PromhiveError } from '../base/errors.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Token } from '../ports/clouds.ts'
 import type { Api } from './api.ts'
-import { Renewal } from './renewal.ts'
+import { Renewal } from '../ports/renewal.ts'
 
 /** Returns authorization headers. `api` requests the token if one is needed. */
 export type Authorize = (api: Api) => Promise<Record<string, string>>

@@ -10,7 +10,7 @@ import { withRetries, type Api } from './api.ts'
 import type { Secret } from '../base/secret.ts'
 import type { LoginPorts } from './login-ports.ts'
 import { ociUrl } from './oci-regions.ts'
-import { Renewal } from './renewal.ts'
+import { Renewal } from '../ports/renewal.ts'
 
 export type OciIdentity = Readonly<{
   auth: 'api_key' | 'instance_principal'

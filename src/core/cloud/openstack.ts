@@ -5,7 +5,7 @@ import { PromhiveError } from '../base/errors.ts'
 import type { Secret } from '../base/secret.ts'
 import { listIn, listOf, type Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
-import { Renewal } from './renewal.ts'
+import { Renewal } from '../ports/renewal.ts'
 
 export type OpenstackIdentity = Readonly<{
   identityEndpoint: string

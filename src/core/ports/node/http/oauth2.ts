@@ -5,6 +5,7 @@ import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { OAuth2Options } from '../../../model/http-options.ts'
 import type { HttpResponse, HttpClient } from '../../http.ts'
 import { asUnsent, byteText, isUnsent } from '../../http-request.ts'
+import { Renewal } from '../../renewal.ts'
 import type { CredentialFiles } from '../net/files.ts'
 
 const jwtBearer = 'urn:ietf:params:oauth:grant-type:jwt-bearer'
@@ -20,16 +21,14 @@ const schemes: Readonly<Record<string, string>> = { '': 'Bearer', bearer: 'Beare
 type Form = Map<string, string>
 
 /** `header` is the value for Authorization. */
-type Token = Readonly<{ header: string; expiresAtMs: number }>
+type Token = Readonly<{ header: string; untilMs: number }>
 
 export class TokenSource {
   readonly #options: OAuth2Options
   readonly #files: CredentialFiles
   readonly #client: HttpClient
-  /** The secret that `#token` belongs to. If its file changes, the token is dropped. */
-  #secret = ''
-  #token: Token | null = null
-  #fetching: Promise<Token> | null = null
+  /** The token, and the secret that it belongs to. If the secret's file changes, the token is dropped. */
+  #cache: Readonly<{ secret: string; token: Renewal<Token> }> | null = null
   /** Where the server expects the client's credentials. The first request finds this out. */
   #credentialsLocation: 'header' | 'body' | null = null
 
@@ -47,30 +46,9 @@ export class TokenSource {
       options.grantType === jwtBearer
         ? this.#files.secret(options.clientCertificateKey, options.clientCertificateKeyFile, 'oauth2 client secret')
         : this.#files.secret(options.clientSecret, options.clientSecretFile, 'oauth2 client secret')
-    if (secret !== this.#secret) {
-      this.#secret = secret
-      this.#token = null
-      this.#fetching = null
-    }
-
-    if (this.#token !== null && Date.now() < this.#token.expiresAtMs - renewalMarginMs) return this.#token.header
-
-    if (this.#fetching === null) {
-      const fetching = this.#fetch(secret, timeoutMs)
-      this.#fetching = fetching
-      fetching.then(
-        (token) => {
-          // The secret may have changed meanwhile
-          if (this.#fetching !== fetching) return
-          this.#token = token
-          this.#fetching = null
-        },
-        () => {
-          if (this.#fetching === fetching) this.#fetching = null
-        },
-      )
-    }
-    return (await this.#fetching).header
+    if (this.#cache?.secret !== secret)
+      this.#cache = { secret, token: new Renewal({ nowMs: () => Date.now() }, renewalMarginMs) }
+    return (await this.#cache.token.current(() => this.#fetch(secret, timeoutMs))).header
   }
 
   async #fetch(secret: string, timeoutMs: number): Promise<Token> {
@@ -168,7 +146,7 @@ function readToken(response: HttpResponse): Token {
   const lifeSeconds = Number(fields['expires_in'] ?? 0)
   return {
     header: `${schemes[tokenType.toLowerCase()] ?? tokenType} ${accessToken}`,
-    expiresAtMs: lifeSeconds > 0 ? Date.now() + lifeSeconds * 1000 : Infinity,
+    untilMs: lifeSeconds > 0 ? Date.now() + lifeSeconds * 1000 : Infinity,
   }
 }
 

@@ -1,6 +1,6 @@
 // Keeps the token of a login. Renewal begins early, so that the old token outlasts a short outage of the service that
 // issues them.
-import type { Clock } from '../ports/clock.ts'
+import type { Clock } from './clock.ts'
 
 /** After a failed renewal, requests use the old token for this long, so that they do not all wait for a timeout. */
 const retryMs = 30_000
