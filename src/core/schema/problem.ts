@@ -1,6 +1,7 @@
 // Problems with their position in a file. Every parser in this folder returns a list of problems and never throws
 // because of invalid text.
 
+import { editDistance } from '../base/edit-distance.ts'
 import { showHidden } from '../base/hidden-characters.ts'
 import type { Excerpt } from '../yaml/excerpt.ts'
 
@@ -46,8 +47,6 @@ export const isExplanation = (line: string): boolean => /^ {4}(\d+ \| |hint: )/.
 
 /** Names with a larger edit distance are never similar. For short names, the limit is lower. */
 const similarDistanceMax = 4
-/** Longer texts are not compared letter by letter, which takes quadratic time. */
-const comparedLengthMax = 100
 
 /** A hint for a misspelt name; undefined if no known name is similar. */
 export function spellingHint(name: string, validNames: Iterable<string>): string | undefined {
@@ -61,7 +60,7 @@ export function nearestName(name: string, validNames: Iterable<string>): string 
   let bestDistance = Math.min(similarDistanceMax, Math.floor(name.length / 3) + 1)
   for (const candidate of validNames) {
     if (Math.abs(candidate.length - name.length) > bestDistance) continue
-    const distance = editDistance(name, candidate)
+    const distance = editDistance(name, candidate, bestDistance)
     // The first match may be at the limit. A later one must be closer than the best so far
     const isBetter = best === null ? distance <= bestDistance : distance < bestDistance
     if (isBetter) {
@@ -70,27 +69,4 @@ export function nearestName(name: string, validNames: Iterable<string>): string 
     }
   }
   return best
-}
-
-/** The number of insertions, deletions, replacements and swaps of neighbours that convert one text to the other. */
-function editDistance(a: string, b: string): number {
-  if (a.length > comparedLengthMax || b.length > comparedLengthMax) return a === b ? 0 : comparedLengthMax
-
-  // Entry j of row i is the distance between the first i characters of `a` and the first j of `b`
-  let rowBeforePrevious: number[] = []
-  let previousRow = Array.from({ length: b.length + 1 }, (_, j) => j)
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const deletion = previousRow[j]! + 1
-      const insertion = row[j - 1]! + 1
-      const replacement = previousRow[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)
-      const areSwapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
-      const swap = areSwapped ? rowBeforePrevious[j - 2]! + 1 : Infinity
-      row.push(Math.min(deletion, insertion, replacement, swap))
-    }
-    rowBeforePrevious = previousRow
-    previousRow = row
-  }
-  return previousRow[b.length]!
 }
