@@ -12,7 +12,7 @@
 // loaded only if a file with profiles exists. So saved receivers, which have no files, never run it.
 import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { isShortage } from '../base/file-errors.ts'
+import { unlessUnusable } from '../base/file-errors.ts'
 import type { AwsFile, AwsProfile, AwsSession as Session, StsParameters } from '../ports/clouds.ts'
 import { hasOptionalFile } from '../ports/disk.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
@@ -102,7 +102,7 @@ export class AwsAccount {
     const { region } = this.#settings
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
     for (const profile of [this.#regionProfile, defaultProfile])
-      this.#region ||= (await this.#profileKeys(profile)).get('region') ?? ''
+      this.#region ||= (await this.#keysOf(this.#profile(profile))).get('region') ?? ''
     if (this.#region === '') {
       // Prometheus requests the region without the section's proxy, although it uses that proxy for credentials
       const readMetadata = await this.#metadataReader(api, { isDirect: true })
@@ -208,7 +208,7 @@ export class AwsAccount {
   /** Uses the role of the container or instance only if the profile has no credentials, and never because they fail. */
   async #profileSession(api: Api, name: string): Promise<Session> {
     const profile = this.#profile(name)
-    const keys = await this.#profileKeys(name)
+    const keys = await this.#keysOf(profile)
     if (keys.size === 0 && (name !== defaultProfile || profile.name !== 'default'))
       throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${profile.name}`)
     if (!keys.keys().some((key) => credentialKey.test(key)))
@@ -308,21 +308,16 @@ export class AwsAccount {
   async #setting(key: string): Promise<string> {
     const fromEnvironment = this.#env(`AWS_${key.toUpperCase()}`)
     if (fromEnvironment !== '') return fromEnvironment
-    try {
-      return (await this.#profileKeys(this.#settings.profile)).get(key) ?? ''
-    } catch (thrown) {
-      // An unusable file must not stop a login that does not need it
-      if (isShortage(thrown)) throw thrown
-      return ''
-    }
+    // An unusable file must not stop a login that does not need it
+    const profile = unlessUnusable(() => this.#profile(this.#settings.profile))
+    return profile === null ? '' : ((await this.#keysOf(profile)).get(key) ?? '')
   }
 
   async #isOn(key: string): Promise<boolean> {
     return (await this.#setting(key)).toLowerCase() === 'true'
   }
 
-  async #profileKeys(name: string): Promise<ReadonlyMap<string, string>> {
-    const profile = this.#profile(name)
+  async #keysOf(profile: AwsProfile): Promise<ReadonlyMap<string, string>> {
     if (profile.config.text === '' && profile.credentials.text === '') return new Map()
     return (await this.#ports.clouds.aws()).profileKeys(profile)
   }

@@ -7,6 +7,7 @@ import { seededRng } from '../../../src/core/base/rng.ts'
 import { checkReceiverGlobals, receiverGlobalFields } from '../../../src/alerting/alertmanager/receivers/global.ts'
 import { inheritReceiver, receiverConfig } from '../../../src/alerting/alertmanager/receivers/receiver.ts'
 import { Reader, field, struct } from '../../../src/core/schema/schema.ts'
+import { nodeClouds } from '../../../src/core/ports/node/clouds/clouds.ts'
 import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedNetwork } from '../../../src/core/ports/simulated/http.ts'
 import type { ServedResponse } from '../../../src/core/ports/simulated/http.ts'
@@ -65,6 +66,7 @@ export function serviceWorld(
     clock,
     http: network.http('am'),
     mail: { send: () => Promise.reject(new Error('no mail here')) },
+    clouds: nodeClouds(),
     environment: {},
     files: {
       exists: (path: string): boolean => path in files,

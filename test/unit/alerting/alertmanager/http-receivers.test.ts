@@ -383,6 +383,7 @@ it.each<[string, object, Record<string, string>, string, string[]]>([
     awsFiles,
   )
   const sigv4 = { region: 'eu-west-1', ...own }
+  await parts.clouds.aws() // virtual time does not wait for an import
   const [one] = receiversOf({ sns_configs: [{ phone_number: '+1', sigv4 }] }, {}, { ...parts, environment })
   for (let i = 0; i < 2; i++)
     expect(await settled(clock, one!.send(notification(), new Cancel()))).toEqual({ kind: 'sent' })

@@ -12,7 +12,7 @@ import {
 } from '@azure/msal-node'
 import type { AzureApplication, AzureProof, SendLogin, Token } from '../../clouds.ts'
 
-/** The library keeps the first HTTP client of a managed identity for ever, so that client must find each login's own. */
+/** The library keeps the first HTTP client of a managed identity for ever, so one client serves all logins. */
 const currentSend = new AsyncLocalStorage<SendLogin>()
 const networkClient: INetworkModule = {
   sendGetRequestAsync: (url, options) => request('GET', url, options),
