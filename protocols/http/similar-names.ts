@@ -1,6 +1,6 @@
 // Finds the metric names that a misspelt or outdated one may stand for. The server and the web application share this
 // file, so that they make the same suggestions.
-import { editDistance } from '../../src/core/model/edit-distance.ts'
+import { editDistance } from '../../src/core/model/patterns/edit-distance.ts'
 
 /** A name is near if at most one in this many letters differs. */
 const lettersPerDifference = 6

@@ -1,7 +1,7 @@
 // Problems with their position in a file. Every parser in this folder returns a list of problems and never throws
 // because of invalid text.
 
-import { editDistance } from '../model/edit-distance.ts'
+import { editDistance } from '../model/patterns/edit-distance.ts'
 import { showHidden } from '../base/hidden-characters.ts'
 import type { Excerpt } from '../yaml/excerpt.ts'
 
