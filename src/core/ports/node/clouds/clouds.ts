@@ -5,8 +5,8 @@ import type { Clouds } from '../../clouds.ts'
 
 export function nodeClouds(): Clouds {
   return {
-    aws: onFirstUse(() => import('./aws.ts')),
-    azure: onFirstUse(() => import('./azure.ts')),
-    google: onFirstUse(() => import('./google.ts')),
+    aws: onFirstUse(async () => await import('./aws.ts')),
+    azure: onFirstUse(async () => await import('./azure.ts')),
+    google: onFirstUse(async () => await import('./google.ts')),
   }
 }
