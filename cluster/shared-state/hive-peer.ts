@@ -1,7 +1,7 @@
-// Shares state between the nodes of a hive. The embedded Alertmanager, the records of rules and the incidents each have
-// a peer on every node. The hive's table lists the members, and they use its authenticated HTTP route, so they need
-// neither NATS nor a port of their own. Alertmanager's protocol (cluster/gossip/) would need both a port and a second
-// membership.
+// Shares state between the nodes of a hive. The registry (registry.ts), the embedded Alertmanager and the incidents
+// each have a peer on every node. The hive's table lists the members, and they use its authenticated HTTP route, so
+// they need neither NATS nor a port of their own. Alertmanager's protocol (cluster/gossip/) would need both a port and
+// a second membership.
 //
 //   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
 //

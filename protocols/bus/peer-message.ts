@@ -90,7 +90,7 @@ export type PeerRequest =
   | OperationRequest
   | HintRequest
   | GossipRequest
-  /** Like `GossipRequest`, for the records of rules and of incidents (rule-records.ts, incident-records.ts). */
+  /** Like `GossipRequest`, for all kinds in cluster/shared-state/registry.ts, and for incidents. */
   | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'rules' }>)
   | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'incidents' }>)
   | RepairRequest

@@ -1,6 +1,5 @@
-// Takes the reports of cron jobs, stores them in a file, and replicates them to every node of a hive. They are sent in
-// the same messages as the records of rules (rule-store.ts). Release 0.10 ignores both the file and this part of the
-// messages.
+// Takes the reports of cron jobs, stores them in a file, and shares them with every node of a hive.
+import type { StateRegistry } from '../../cluster/shared-state/registry.ts'
 import type { SharedState } from '../../cluster/shared-state/state.ts'
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { decodeCronRecord, encodeCronRecord } from '../../protocols/bus/cron-records.ts'
@@ -22,8 +21,9 @@ export type CronStoreDependencies = Readonly<{
   logger: Logger
   dataDirectory: string
   isInHive: boolean
-  /** Knows when the server was down. It is created after this store, whose records it carries. */
-  ruleStore: () => Pick<DurableRuleStore, 'uptime' | 'isWorking' | 'minoritySinceMs' | 'isMember' | 'whenCurrent'>
+  /** Knows when the server was down. It is created after this store. */
+  ruleStore: () => Pick<DurableRuleStore, 'uptime' | 'isWorking' | 'whenCurrent'>
+  registry: Pick<StateRegistry, 'isMember' | 'minoritySinceMs'>
   /** The cron jobs that have or had this name in the configuration, whichever node checks them. */
   jobsNamed: (name: string) => readonly CronCheck[]
   /** False while the server starts or stops, when `jobsNamed` may lack jobs. */
@@ -64,7 +64,7 @@ export class CronStore implements SharedState {
 
   /** Reads the file. If the disk fails, the records are kept in memory until it works again. */
   constructor(deps: CronStoreDependencies) {
-    const { clock, disk, ruleStore } = deps
+    const { clock, disk, ruleStore, registry } = deps
     this.#deps = deps
     this.#path = `${deps.dataDirectory}/${cronJobsFile}`
     this.jobs = new CronJobs({
@@ -81,7 +81,7 @@ export class CronStore implements SharedState {
           .filter(({ startMs }) => startMs > -Infinity)
           .map(({ startMs, endMs }) => ({ startMs, endMs: Math.min(endMs, clock.nowMs()) })),
       // A survivor keeps working, although the jobs may be reporting to the other side
-      partitionedSinceMs: () => (ruleStore().isWorking ? ruleStore().minoritySinceMs : ruleStore().uptime.lastWorkMs),
+      partitionedSinceMs: () => (ruleStore().isWorking ? registry.minoritySinceMs : ruleStore().uptime.lastWorkMs),
     })
     if (disk.exists(this.#path)) this.#open()
   }
@@ -97,7 +97,7 @@ export class CronStore implements SharedState {
   /** Null if there is no such job. Throws UNAVAILABLE if this server cannot take its report now. */
   #findJob(name: string, tokenHash: string): CronCheck | null {
     if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
-    if (!this.#deps.ruleStore().isMember)
+    if (!this.#deps.registry.isMember)
       throw new PromhiveError('UNAVAILABLE', 'this node is no member of its hive any more: report to another')
 
     const job = this.#deps.jobsNamed(name).find((candidate) => candidate.tokenHash === tokenHash) ?? null

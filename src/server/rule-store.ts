@@ -1,18 +1,17 @@
-// Keeps the records of rules and the uptime in a file, and on every node of a hive. Nodes exchange them in the same way
-// as the state of their embedded Alertmanagers, so a rule can continue without NATS, and without any replica of its
-// series.
+// Keeps the records of rules and the uptime in a file, and on every node of a hive. They are shared state
+// (cluster/shared-state/), so a rule can continue without NATS, and without any replica of its series.
 //
 // A rule's record has its alerts and the hashes of its series (docs/internals/rules.md). The uptime lists the periods
 // in which any node was working, that is, scraping and storing samples. The gaps between them are downtimes, which do
 // not count towards an alert's `for`. RuleStore (src/alerting/rules/environment.ts) documents the methods that rules
 // call.
-import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
+import type { GossipHive } from '../../cluster/shared-state/hive-peer.ts'
+import type { StateRegistry } from '../../cluster/shared-state/registry.ts'
 import type { SharedState } from '../../cluster/shared-state/state.ts'
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { decodeEntry, encodeEntry, type Period } from '../../protocols/bus/rule-records.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
 import { StateFile } from '../alerting/alertmanager/state-file.ts'
-import type { GossipedState } from '../alerting/alertmanager/state-options.ts'
 import type { Logger } from '../core/base/logger.ts'
 import { untilSecond, type Clock, type Timer } from '../core/ports/clock.ts'
 import { StallDetector } from '../core/ports/stall-detector.ts'
@@ -30,8 +29,8 @@ export type RuleStoreDependencies = Readonly<{
   hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated' | 'clocks'>; gossip: GossipHive }> | null
   /** Records the history of alerts. The store only passes it on to the rules. */
   incidents?: RuleRecorder | undefined
-  /** Further states that nodes exchange in the same messages. */
-  companions?: readonly SharedState[]
+  /** The store starts, polls and closes it. */
+  registry: StateRegistry
   /** Whether the uptime must be stored even if there are no rules. */
   needsUptime?: () => boolean
   /** Whether remote write or OTLP is accepted. */
@@ -43,8 +42,6 @@ export type RuleStoreDependencies = Readonly<{
 const pollEveryMs = 1_000
 /** If no poll ran for this long, the process was frozen or its clock was set. */
 const stallMs = 7_000
-/** How long rules wait for nodes that do not respond. */
-const exchangeMsMax = 3_000
 /** How long alerts wait for the disk. */
 const syncMsMax = 1_000
 /** After this long, a discovery that has not reported counts as one without targets. */
@@ -54,29 +51,21 @@ const refusedMsMax = 300_000
 const sweepEveryMs = 3_600_000
 /** How long `#shareUptime` has the uptime broadcast. */
 const shareUptimeForMs = 3 * uptimeEveryMs
-/** How often `#exchange` checks whether all other nodes have been asked. */
-const exchangePollMs = 20
-/** The idle time after which a link to another node is probed. */
-const neverProbeIdleLinks = Infinity
 
-export class DurableRuleStore implements RuleStore, GossipedState {
+export class DurableRuleStore implements RuleStore, SharedState {
   /** Names this state in messages between nodes. */
   readonly key = 'rul'
-  /** Sends an entry to the other nodes. `#peer` sets this function. */
+  /** Sends an entry to the other nodes. In a hive, `HivePeer` sets this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly records: RuleRecords
   readonly uptime: Uptime
   readonly incidents: RuleRecorder | undefined
   /** The wall time at which this process started, or resumed after a freeze; Infinity before `start`. */
   resumedMs = Infinity
-  /** Since when this node has exchanged its states with at most half of its hive; null while it reaches more. */
-  minoritySinceMs: number | null = null
   readonly #deps: RuleStoreDependencies
   readonly #path: string
   /** Null while there is nothing to store, so that a server without rules has no file. */
   #file: StateFile | null = null
-  /** Exchanges entries with the other nodes; null outside a hive, and before `start`. */
-  #peer: HivePeer | null = null
   #timer: Timer | null = null
   /** `discovering` until the targets are known. */
   #state: 'discovering' | 'working' | 'ended' = 'discovering'
@@ -95,8 +84,6 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #unstoredSinceMs = Infinity
   /** The original extent of a downtime that `noteEarlierWork` has shortened, because another program ran during it. */
   #originalDowntime: Downtime | undefined
-  /** The running `#exchange`, for which evaluations wait. */
-  #exchanging: Promise<void> | undefined
   /** The latest write of a record while it is running; null once it has ended. */
   #pendingWrite: Promise<unknown> | null = null
   /** The latest task that waits in `whenDurable`; null once it has run. */
@@ -126,14 +113,10 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   /** To be called when scraping and rules start. */
   start(): void {
-    const { clock, hive } = this.#deps
+    const { clock, registry } = this.#deps
     this.#startedMs = clock.monotonicMs()
     this.#lastSweepMs = this.#startedMs
-
-    if (hive !== null) {
-      const sharedStates = [this, ...(this.#deps.companions ?? [])]
-      this.#peer = new HivePeer(this.key, hive.gossip, sharedStates, clock)
-    }
+    registry.start()
     this.#poll()
   }
 
@@ -158,12 +141,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (this.#state !== 'working' || !isStoring) return false
 
     if (hive?.membership.isIsolated === true) return false
-    return this.isMember
-  }
-
-  /** False once other nodes ignore the states of this one, because it was drained or superseded. */
-  get isMember(): boolean {
-    return this.#peer?.isMember !== false
+    return this.#deps.registry.isMember
   }
 
   /** Resolves when the records of other nodes have been fetched; undefined if there is nothing to wait for. */
@@ -172,7 +150,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const isPolling = this.#timer !== null
     if (isPolling && (this.#stalls.hasStalledOrJumped(stallMs) || this.#wasWaiting || this.#state === 'discovering'))
       this.#poll()
-    return this.#exchanging
+    return this.#deps.registry.catchingUp
   }
 
   /** Why this node's clock makes evaluations meaningless; null if it does not. */
@@ -281,7 +259,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#timer?.cancel()
     this.#timer = null
     this.#publishUptime()
-    await Promise.all([this.#pendingTask, this.#peer?.close()])
+    await Promise.all([this.#pendingTask, this.#deps.registry.close()])
     // `compact` rewrites the file. It need not be awaited, because `close` waits for it
     this.#file?.compact().catch(() => {})
     await this.#file?.close()
@@ -339,7 +317,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   }
 
   #poll(): void {
-    const { clock, hasTargets } = this.#deps
+    const { clock, hasTargets, registry } = this.#deps
     const hasStalled = this.#stalls.hasStalledOrJumped(stallMs)
     const wallMs = clock.nowMs()
     const monotonicMs = clock.monotonicMs()
@@ -356,10 +334,11 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const isWaiting = this.#deps.hive?.gossip.membership.minority?.isWaiting === true
     const hasResumed = hasStalled || (this.#wasWaiting && !isWaiting)
     this.#wasWaiting = isWaiting
-    if (hasResumed) this.resumedMs = wallMs
-    if (hasResumed && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
-    this.#peer?.poll(neverProbeIdleLinks)
-    this.minoritySinceMs = this.#peer?.isInMinority === true ? (this.minoritySinceMs ?? wallMs) : null
+    if (hasResumed) {
+      this.resumedMs = wallMs
+      registry.catchUp()
+    }
+    registry.poll()
 
     // The tolerance of half a poll keeps a slightly early poll from missing its turn
     if (monotonicMs - this.#uptimePublishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
@@ -368,15 +347,5 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#lastSweepMs = monotonicMs
     // Forgets the records of removed rules, if they were last written over an hour ago
     this.records.sweep(wallMs - sweepEveryMs)
-  }
-
-  /** Fetches what the other nodes have recorded while this one was down, frozen or waiting. */
-  async #exchange(peer: HivePeer): Promise<void> {
-    const { clock } = this.#deps
-    const untilMs = clock.monotonicMs() + exchangeMsMax
-    peer.reconnect()
-    do await clock.sleep(exchangePollMs)
-    while (!peer.hasTriedAll && clock.monotonicMs() < untilMs)
-    this.#exchanging = undefined
   }
 }

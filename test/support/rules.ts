@@ -1,3 +1,4 @@
+import { StateRegistry } from '../../cluster/shared-state/registry.ts'
 import type { AppendResult, Appender, SampleBatch } from '../../src/core/model/appender.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
 import { labelsFromObject, printSeries } from '../../src/core/model/labels.ts'
@@ -18,6 +19,7 @@ export function startedRuleStore(clock: Clock, disk: Disk): DurableRuleStore {
     logger: silentLogger,
     dataDirectory: '/data',
     hive: null,
+    registry: new StateRegistry(null, clock),
     hasReceivers: false,
     hasTargets: () => true,
   }

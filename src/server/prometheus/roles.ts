@@ -13,6 +13,7 @@ import type { RelabelRule } from '../../ingest/relabel/rule.ts'
 import { DiscoveryManager } from '../../ingest/discovery/manager.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
+import { StateRegistry } from '../../../cluster/shared-state/registry.ts'
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
@@ -132,6 +133,7 @@ export class Roles {
     this.#membership = hive?.membership ?? null
     this.blindSpots = new BlindSpots(context)
     const { records } = this.blindSpots.store
+    const registry = new StateRegistry(hive?.gossip ?? null, clock)
     this.cron = new CronStore({
       clock,
       disk,
@@ -139,22 +141,28 @@ export class Roles {
       dataDirectory: settings.dataDirectory,
       isInHive: hive !== null,
       ruleStore: () => this.ruleStore,
+      registry,
       jobsNamed: (name) => this.#scrapes.cronJobsNamed(name),
       knowsJobs: () => this.#knowsTargets,
     })
-    // The `companions` are other states that are replicated in the same messages as those of the rules
     const store = new DurableRuleStore({
       ...ports,
       logger: logger.child({ component: 'rule manager' }),
       dataDirectory: settings.dataDirectory,
       incidents: ports.incidents?.recorder,
-      companions: [this.blindSpots.store, this.cron, ...(ports.signOuts === undefined ? [] : [ports.signOuts])],
+      registry,
       needsUptime: () => !this.cron.jobs.isEmpty,
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
       // `unseen` lists the jobs whose discovery has not reported yet, or keeps failing
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     })
     this.ruleStore = store
+
+    // The kinds of state that the nodes of a hive share. A new kind is registered here
+    registry.register(store)
+    registry.register(this.blindSpots.store)
+    registry.register(this.cron)
+    if (ports.signOuts !== undefined) registry.register(ports.signOuts)
 
     // `slots` gives the time of each rule's last recorded evaluation, by which the record of incidents finds rules
     // that no longer run

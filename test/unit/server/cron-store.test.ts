@@ -20,12 +20,11 @@ function setUp({ isInHive = false } = {}) {
     dataDirectory: '/data',
     isInHive,
     ruleStore: () => ({
-      isMember: true,
       isWorking: true,
-      minoritySinceMs: null,
       uptime: { downtimes: () => [] },
       whenCurrent() {},
     }),
+    registry: { isMember: true, minoritySinceMs: null },
     jobsNamed: (name) => cronJobsByName(server.jobs).get(name) ?? [],
     knowsJobs: () => server.knowsJobs,
   })

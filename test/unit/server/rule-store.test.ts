@@ -1,5 +1,6 @@
 // The records of rules and the uptime, on a simulated disk and between the nodes of a hive.
 import { describe, expect, it } from 'vitest'
+import { StateRegistry } from '../../../cluster/shared-state/registry.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeEntry } from '../../../protocols/bus/rule-records.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
@@ -31,15 +32,17 @@ function serverOf(more = {}) {
     hasTargets: () => true,
   }
   const deps = { ...defaults, clock: newClock(), disk: simulatedDisk(seededRng(1)), ...more }
-  const store = new DurableRuleStore(deps)
+  const registry = new StateRegistry(deps.hive?.gossip ?? null, deps.clock)
+  const store = new DurableRuleStore({ ...deps, registry })
+  registry.register(store)
   store.records.configure([rule])
   /** What a start would find if the machine crashed now. */
   function afterCrash() {
     const disk = deps.disk.copy(seededRng(1))
     disk.crash()
-    return new DurableRuleStore({ ...deps, disk, hive: null })
+    return new DurableRuleStore({ ...deps, disk, hive: null, registry: new StateRegistry(null, deps.clock) })
   }
-  return { ...deps, store, afterCrash }
+  return { ...deps, registry, store, afterCrash }
 }
 
 function startedServer(more) {
