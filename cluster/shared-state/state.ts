@@ -9,7 +9,10 @@ export interface SharedState {
   readonly isTransient?: boolean
   /** The state calls this to send a change to the other peers. The local peer sets it. */
   broadcast: (data: Uint8Array) => void
-  /** @param sinceMs entries that have not changed since then may be left out. */
+  /**
+   * The entries, each after its length (`encodeDelimited`). Changes have the same form: a link drops other bytes.
+   * @param sinceMs entries that have not changed since then may be left out.
+   */
   encode(sinceMs?: number): Uint8Array
   /** Merges entries from another peer. @param passOn whether new entries are to be broadcast in turn. */
   merge(data: Uint8Array, passOn: boolean): void

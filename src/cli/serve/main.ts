@@ -20,8 +20,7 @@ import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import { nextTurn } from '../../core/ports/node/turn.ts'
 import { stallRecordPath } from '../../core/ports/stall-record.ts'
-import type { AccessFile } from '../../web/login/access-file.ts'
-import { serverAccess } from '../../server/access.ts'
+import { serverAccess, type OpenAccess } from '../../server/access.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import type { PushgatewayServer } from '../../server/pushgateway/server.ts'
 import type { EmbeddedAlertmanager } from '../../server/alertmanager/embedded.ts'
@@ -142,7 +141,7 @@ export async function serve(
   let configuration: Loaded
   // This process as a node of a hive. Stays null for a single server
   let hiveNode: HiveNode | null = null
-  let access: AccessFile | null
+  let access: OpenAccess | null
   let alertmanager: EmbeddedAlertmanager | null = null
   try {
     settings = settingsOf(parsed)
@@ -303,7 +302,7 @@ function endFenced(node: HiveNode, isDisplaced: boolean, logger: Logger): number
 /** The embedded Pushgateway; null if it has no listen address. */
 async function openPushgateway(
   { flags, dataDirectory }: Settings,
-  host: Readonly<{ access: AccessFile | null; member: HiveNode | null }>,
+  host: Readonly<{ access: OpenAccess | null; member: HiveNode | null }>,
   logger: Logger,
 ): Promise<PushgatewayServer | null> {
   if (!embeddedParts(flags).includes('pushgateway')) return null

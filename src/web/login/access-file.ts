@@ -1,5 +1,5 @@
 // Reads --web.access.file, and again when it changes. An invalid file leaves the last valid one in force.
-import type { AccessOptions, AccessSource } from '../api/edge/access/options.ts'
+import type { AccessOptions, AccessSource, SignOuts } from '../api/edge/access/options.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { crc32c } from '../../core/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -12,13 +12,10 @@ import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { JwtIssuer } from '../../config/provider-config.ts'
 import type { Clock } from '../../core/ports/clock.ts'
-import { directoryOf } from '../../core/ports/disk.ts'
-import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { toHttpClientOptions } from '../../core/schema/http-client.ts'
 import { printProblem } from '../../core/schema/problem.ts'
 import { cookieKeys, ownSecretOf, type OwnSecret } from './cookie-keys.ts'
 import type { JwtIssuers } from './jwt-issuers.ts'
-import { SignOutStore } from './sign-outs.ts'
 import { openSingleSignOn } from './single-sign-on.ts'
 
 /**
@@ -34,10 +31,10 @@ export type AccessFileDependencies = Readonly<{
   replicaLabels?: readonly string[]
   /** Where the secret that signs cookies comes from if the access file names none. */
   ownSecret: OwnSecret
+  signOuts: SignOuts
 }>
 
 export class AccessFile implements AccessSource {
-  readonly signOuts: SignOutStore
   readonly #path: string
   readonly #deps: AccessFileDependencies
   readonly #ownSecret: () => string
@@ -63,9 +60,6 @@ export class AccessFile implements AccessSource {
     this.#ownSecret = ownSecretOf(deps.ownSecret, (err) =>
       deps.logger.warn({ err }, 'Cannot store the key of cookies; a restart ends all sessions'),
     )
-    const secretPath = deps.ownSecret.path
-    const signOutsPath = secretPath === undefined ? null : `${directoryOf(secretPath)}/sign-outs`
-    this.signOuts = new SignOutStore({ ...deps, disk: nodeDisk(), path: signOutsPath })
     this.#options = this.#read()
   }
 
@@ -112,7 +106,7 @@ export class AccessFile implements AccessSource {
     return {
       ...otherSections,
       singleSignOn,
-      cookies: { ...keys, signOuts: this.signOuts },
+      cookies: { ...keys, signOuts: this.#deps.signOuts },
       verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt),
     }
   }

@@ -11,7 +11,12 @@ it('fails a reload while the access file is invalid, and applies a valid file at
   const path = `${directory}/access.yml`
   const grant = (right) => writeFileSync(path, `grants:\n  - { everyone: true, may: [${right}] }\n`)
   grant('admin')
-  const access = new AccessFile(path, { clock: { monotonicMs: () => 0 }, logger: silentLogger, ownSecret: {} })
+  const access = new AccessFile(path, {
+    clock: { monotonicMs: () => 0 },
+    logger: silentLogger,
+    ownSecret: {},
+    signOuts: new Set(),
+  })
   const { api, backend, url } = await startRig({ enableLifecycle: true }, undefined, { access })
   onTestFinished(() => api.close(0))
   const configurationReloads = vi.spyOn(backend.life, 'reload')
@@ -33,7 +38,12 @@ it('lets an unknown sender retry while the server starts, because its user may y
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const path = `${directory}/access.yml`
   writeFileSync(path, 'grants: []\n')
-  const access = new AccessFile(path, { clock: { monotonicMs: () => 0 }, logger: silentLogger, ownSecret: {} })
+  const access = new AccessFile(path, {
+    clock: { monotonicMs: () => 0 },
+    logger: silentLogger,
+    ownSecret: {},
+    signOuts: new Set(),
+  })
   const { api, backend, url } = await startRig({}, undefined, { access })
   onTestFinished(() => api.close(0))
   const headers = { Authorization: 'Bearer unknown' }
@@ -54,7 +64,12 @@ it.each([
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const path = `${directory}/access.yml`
   writeFileSync(path, text)
-  const access = new AccessFile(path, { clock: { monotonicMs: () => 0 }, logger: silentLogger, ownSecret: {} })
+  const access = new AccessFile(path, {
+    clock: { monotonicMs: () => 0 },
+    logger: silentLogger,
+    ownSecret: {},
+    signOuts: new Set(),
+  })
   const { api, url } = await startRig({}, undefined, { access })
   onTestFinished(() => api.close(0))
   const headers = { Authorization: `Basic ${btoa('proxy:password')}` }

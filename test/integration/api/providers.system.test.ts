@@ -32,7 +32,7 @@ async function start(habits, oidc = () => ({}), jwt = [{}], users = {}) {
   writeFileSync(join(directory, 'access.yml'), JSON.stringify(file))
   writeFileSync(join(directory, 'web.yml'), JSON.stringify({ basic_auth_users: users }))
   const clock = { passedMs: 0, nowMs: () => Date.now(), monotonicMs: () => clock.passedMs }
-  const access = new AccessFile(join(directory, 'access.yml'), { clock, logger, ownSecret: {} })
+  const access = new AccessFile(join(directory, 'access.yml'), { clock, logger, ownSecret: {}, signOuts: new Set() })
   const server = new PushgatewayServer(
     parsePushgatewayFlags(['--web.listen-address=127.0.0.1:0', `--web.config.file=${directory}/web.yml`], '').flags,
     logger,

@@ -2,7 +2,7 @@
 import { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { MetricsRegistry } from '../../../core/base/metrics.ts'
-import type { AccessFile } from '../../../web/login/access-file.ts'
+import type { OpenAccess } from '../../access.ts'
 import type { ApiBackend } from '../../../web/api/prometheus/backend.ts'
 import { Notifications } from '../../../web/api/prometheus/notifications.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -46,7 +46,7 @@ export type ServerDependencies = Readonly<{
   /** Returns the groups of the embedded Pushgateway for a backup. */
   pushedGroups: AdminDependencies['pushedGroups']
   /** Null without --web.access.file. */
-  access: AccessFile | null
+  access: OpenAccess | null
   /** The port to worker threads. */
   compute: Compute
   profiler: Profiler
