@@ -97,7 +97,7 @@ export const channels = {
   pauseTargets: channel<Pause, readonly ActiveTarget[]>('scrape.pause'),
   /** Pauses a rule group in the same way. */
   pauseGroup: channel<Pause, readonly RuleGroupStatus[]>('rules.pause'),
-  /** The pauses that a node knows. A node that was down asks for them, because it may have missed orders. */
+  /** The pauses that a node knows. Only used while some member lacks the capability `sharedPauses`. */
   pauses: channel<null, readonly Pause[]>('pauses'),
   /** The routes of the embedded Alertmanager. Only members of a hive answer, since release 0.3. */
   routes: channel<null, readonly RouteStatus[]>('routes.status'),

@@ -45,6 +45,8 @@ const firstProtocols = {
   wholeHistograms: 10,
   /** Nodes do not demand the password of --cluster.password-file from each other. */
   passwords: 10,
+  /** Nodes also ask each other for their pauses over NATS, every minute. */
+  sharedPauses: 10,
 } as const
 type Capability = keyof typeof firstProtocols
 

@@ -15,6 +15,7 @@ import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { StateRegistry } from '../../../cluster/shared-state/registry.ts'
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
+import { allSupport } from '../../../protocols/bus/protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
 import type { AlertmanagerConnection, Notifier } from '../../../actors/notifier/notifier.ts'
@@ -162,6 +163,7 @@ export class Roles {
     registry.register(store)
     registry.register(this.blindSpots.store)
     registry.register(this.cron)
+    registry.register(this.#pauses.orders)
     if (ports.signOuts !== undefined) registry.register(ports.signOuts)
 
     // `slots` gives the time of each rule's last recorded evaluation, by which the record of incidents finds rules
@@ -277,7 +279,7 @@ export class Roles {
     control.handle(channels.evaluateNow, (address) => rules.evaluateNow(address))
     control.handle(channels.pauseTargets, (order) => scrapes.pause(order))
     control.handle(channels.pauseGroup, (order) => rules.pause(order))
-    control.handle(channels.pauses, () => this.#pauses.all())
+    control.handle(channels.pauses, () => [...this.#pauses.orders.values()])
   }
 
   /** Whether the pools have all targets that discovery has found. A discovery that keeps failing is not waited for. */
@@ -341,11 +343,11 @@ export class Roles {
   }
 
   /**
-   * Asks the other nodes which targets and rule groups are paused, because this node may have missed such orders. Never
-   * rejects, since the next call makes up for a failure.
+   * Fetches the pauses of nodes that do not share them by themselves, because this node may have missed such orders.
+   * Never rejects, since the next call makes up for a failure.
    */
   async learnPauses(): Promise<void> {
-    if (this.requestEveryone === null) return
+    if (this.requestEveryone === null || allSupport(this.#membership!.table, 'sharedPauses')) return
     try {
       this.#pauses.take(await this.requestEveryone(channels.pauses, null))
     } catch (thrown) {

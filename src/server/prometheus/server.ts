@@ -324,7 +324,6 @@ export class Server {
     const { flags, features } = this.#settings
     if (this.#deps.member !== null) {
       void roles.learnPauses()
-      // A node that was partitioned has missed orders to pause targets and rule groups
       this.#tasks.every(learnPausesEveryMs, () => roles.learnPauses())
     }
     if (this.#deps.member === null) this.#tasks.every(checkTargetOwnersEveryMs, async () => this.#expireTargetOwners())

@@ -38,7 +38,7 @@ it.each([
   // after a restart, and on a node that learns of them later
   expect(new Pauses(given).untilMs('target', 'job', 'u')).toBe(until)
   const other = new Pauses(parts())
-  other.take(pauses.all().toReversed())
+  other.take([...pauses.orders.values()].toReversed())
   expect(other.untilMs('target', 'job', 'u')).toBe(until)
   expect(pauses.untilMs('group', 'job', 'u')).toBe(0)
 })
@@ -51,13 +51,13 @@ it('ends, and is forgotten a week later', async () => {
   expect(pauses.untilMs('target', 'job', 'u')).toBe(0)
   await clock.advance(8 * 86_400_000)
   pauses.take([order(clock.nowMs(), 500, 'next')])
-  expect(pauses.all().map(({ one }) => one)).toEqual(['next'])
+  expect([...pauses.orders.values()].map(({ one }) => one)).toEqual(['next'])
 })
 
 it('begins without pauses where the file is damaged', () => {
   const given = parts()
   given.disk.write('/data/promhive/pauses.json', new TextEncoder().encode('[{'))
-  expect(new Pauses(given).all()).toEqual([])
+  expect(new Pauses(given).orders.size).toBe(0)
 })
 
 it('writes an order that comes again after a failed write', () => {
