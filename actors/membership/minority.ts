@@ -5,6 +5,7 @@
 //
 //   starting ── reaches half ──▶ working ◀── reaches half ── waiting
 //       └── too few ─▶ waiting      └────────── too few ───────▶
+import { countMembers, isMinority } from '../../cluster/placement/quorum.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -130,10 +131,11 @@ export class Minority {
   }
 
   #pingOthers(ping: Ping): void {
-    const others = this.#members.filter((node) => node !== this.#deps.node.number)
-    for (const node of others)
-      ping(node).then(
-        () => this.#noteContact(node),
+    const { table, number: localNode } = this.#deps.node
+    const others = table.nodes.filter(({ number, state }) => state === 'member' && number !== localNode)
+    for (const { number } of others)
+      ping(number).then(
+        () => this.#noteContact(number),
         () => {},
       )
   }
@@ -164,20 +166,14 @@ export class Minority {
     onChange()
   }
 
-  /** Draining nodes do not count, so that draining the dead members ends a wait. */
-  get #members(): NodeId[] {
-    return this.#deps.node.table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number)
-  }
-
   #hasHeardHalf(lastHeardMs: ReadonlyMap<NodeId, number>, sinceMs: number): boolean {
     return this.#isHalf((node) => (lastHeardMs.get(node) ?? -Infinity) > sinceMs)
   }
 
   /** Whether this node and those that pass the test are at least half of the members. */
   #isHalf(isReached: (node: NodeId) => boolean): boolean {
-    const members = this.#members
-    const reached = members.filter((node) => node === this.#deps.node.number || isReached(node))
-    return 2 * reached.length >= members.length
+    const { table, number: localNode } = this.#deps.node
+    return !isMinority(countMembers(table.nodes, ({ number }) => number === localNode || isReached(number)))
   }
 }
 

@@ -3,6 +3,7 @@
 // take over the work of the nodes that do not respond, provided that they have some replica of every shard, or are at
 // least half of the hive. An unresponsive node may be alive behind a network partition and do the work too, which does
 // less harm than alerting rules that nobody evaluates.
+import { isMinority } from '../../cluster/placement/quorum.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
@@ -73,7 +74,8 @@ export class UnreachedNodes {
     const hasAllShards = membership.table.rows.every(({ ready }, shard) =>
       [...ready, ...nodesWithFiles(membership, shard)].some((node) => !unresponsive.includes(node)),
     )
-    const reachesHalfOfHive = unresponsive.length <= nodes.length / 2
+    // Draining nodes count here, because they keep their work until NATS is back
+    const reachesHalfOfHive = !isMinority({ reached: nodes.length - unresponsive.length, total: nodes.length })
     const isAnyConnectedToNats = connectedToNats > 0
     const mayTakeOver = !isAnyConnectedToNats && !membership.minority.isWaiting && (hasAllShards || reachesHalfOfHive)
     this.isIsolated = !isAnyConnectedToNats && !mayTakeOver

@@ -2,6 +2,7 @@
 // ask `lossesWithout`, so they cannot contradict each other. It needs only the hive's status, so tools can call it too.
 // A loss that is an obstacle forbids stopping the nodes; others are warnings.
 import { isNamedAfter, replaces } from '../../../cluster/placement/local-targets.ts'
+import { countMembers, isMinority, type Quorum } from '../../../cluster/placement/quorum.ts'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import type { ClusterNodeStatus, ClusterStatus, LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
@@ -12,8 +13,6 @@ import type { Loss } from './loss.ts'
 import { receiverLosses } from './receiver-losses.ts'
 
 type Nodes = readonly ClusterNodeStatus[]
-/** The number of members, and of those among them that run. */
-type Quorum = Readonly<{ members: number; running: number }>
 
 /** The result of a test query on the replicas of one node. */
 export type ReplicaReport = Readonly<{
@@ -43,8 +42,7 @@ export function lossesWithout(departure: Departure, hive: HiveFacts): Loss[] {
   if (remaining.length === 0) return [noNodeLoss]
 
   const quorum = quorumWithout(departure, remaining, hive)
-  const isMinority = 2 * quorum.running < quorum.members
-  const paging = isMinority ? pagingInMinority(remaining) : remaining
+  const paging = isMinority(quorum) ? pagingInMinority(remaining) : remaining
   const pagingLosses =
     paging.length === 0 ? [minorityLoss(quorum)] : [...workLosses(paging), ...receiverLosses(departure.nodes, paging)]
 
@@ -132,10 +130,10 @@ function isUnavailableAfterStop(
   return stopped.filter(isListed).some(isComplete)
 }
 
-/** Counts as actors/membership/minority.ts does: a stopped node remains a member, and a draining one does not. */
+/** A stopped node remains a member, and a drained one does not. */
 function quorumWithout({ nodes, kind }: Departure, remaining: Nodes, hive: HiveFacts): Quorum {
-  const members = hive.nodes.filter((node) => node.state === 'member' && (kind === 'stop' || !nodes.includes(node)))
-  return { members: members.length, running: members.filter((node) => remaining.includes(node)).length }
+  const staying = hive.nodes.filter((node) => kind === 'stop' || !nodes.includes(node))
+  return countMembers(staying, (node) => remaining.includes(node))
 }
 
 /** A draining node cannot make up for members that wait, because it stops paging when its drain ends. */
@@ -144,8 +142,8 @@ function pagingInMinority(remaining: Nodes): Nodes {
   return (members.length > 0 ? members : remaining).filter(({ waitsInMinority }) => waitsInMinority !== true)
 }
 
-function minorityLoss({ running, members }: Quorum): Loss {
-  const outcome = `only ${running} of ${members} members would run, and nothing would page because of --cluster.minority=wait`
+function minorityLoss({ reached, total }: Quorum): Loss {
+  const outcome = `only ${reached} of ${total} members would run, and nothing would page because of --cluster.minority=wait`
   return { consequence: outcome, reason: outcome, advice: 'Start or drain the nodes that are down', isObstacle: true }
 }
 
