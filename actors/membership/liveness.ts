@@ -1,6 +1,8 @@
-// Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives
-// its own heartbeats through NATS. When its own heartbeats stop arriving, the node is partitioned and cannot know which
-// others are down, so their states are frozen until it reconnects.
+// Records the latest heartbeat of each node, to tell which nodes are alive and which shards they claim to lead. Other
+// parts read this record, and apply their own thresholds (docs/internals/replication.md#reachability).
+//
+// A node also receives its own heartbeats through NATS. When its own heartbeats stop arriving, the node is partitioned
+// and cannot know which others are down, so their states are frozen until it reconnects.
 //
 // Times are those of the monotonic clock, except for `lastWorkedWallMs`.
 import type { Clock } from '../../src/core/ports/clock.ts'
@@ -92,6 +94,11 @@ export class Liveness {
     return this.#latestArrivals.get(node)?.heartbeat
   }
 
+  /** When a node's latest heartbeat arrived; -Infinity before the first. */
+  lastHeartbeatMs(node: NodeId): number {
+    return this.#latestArrivals.get(node)?.arrivedMs ?? -Infinity
+  }
+
   /**
    * The shards that a node last claimed to lead; undefined if none of its heartbeats has arrived since this node
    * started or reconnected.
@@ -128,8 +135,7 @@ export class Liveness {
   sinceHeartbeatMs(node: NodeId): number {
     if (node === this.#localNode) return 0
     const untilMs = this.isPartitioned ? this.#partitionedSinceMs! : this.#clock.monotonicMs()
-    const arrivedMs = this.#latestArrivals.get(node)?.arrivedMs ?? -Infinity
-    const fromMs = Math.max(arrivedMs, this.#listeningSinceMs)
+    const fromMs = Math.max(this.lastHeartbeatMs(node), this.#listeningSinceMs)
     return Math.max(0, untilMs - fromMs)
   }
 }

@@ -10,6 +10,7 @@ import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Liveness } from './liveness.ts'
 import { heartbeatDueMs, heartbeatEveryMs, takeOverMs, unresponsiveMs } from './timers.ts'
 
 /** What a node does if it reaches fewer than half of the members. */
@@ -20,6 +21,7 @@ export type Ping = (node: NodeId) => Promise<unknown>
 
 export type MinorityDependencies = Readonly<{
   node: Readonly<{ number: NodeId; table: ClusterTable }>
+  liveness: Pick<Liveness, 'lastHeartbeatMs'>
   clock: Clock
   logger: Logger
   isLockedOut?: ((table: ClusterTable) => boolean) | undefined
@@ -41,9 +43,8 @@ export class Minority {
   #state: 'starting' | 'working' | 'waiting' = 'starting'
   #isLockedOut: boolean
   // All times are on the monotonic clock
-  readonly #lastHeartbeatMs = new Map<NodeId, number>()
-  /** The last heartbeat or response to a ping. */
-  readonly #lastContactMs = new Map<NodeId, number>()
+  /** Only the pings of `poll` count. A later response to another request would use up the margin of `contactMsMax`. */
+  readonly #lastResponseMs = new Map<NodeId, number>()
   /** Since when this process has run without a stall, and so could have heard the others. */
   #listeningSinceMs: number
   #polledMs: number
@@ -79,11 +80,6 @@ export class Minority {
     return this.isWaiting ? waitingText : null
   }
 
-  noteHeartbeat(node: NodeId): void {
-    this.#lastHeartbeatMs.set(node, this.#deps.clock.monotonicMs())
-    this.#noteContact(node)
-  }
-
   /**
    * Resolves to true once half of the members have been heard from after this call, and to false if this node waits.
    * Undefined if it never waits.
@@ -102,21 +98,31 @@ export class Minority {
   poll(ping: Ping | null): void {
     this.#checkLockout()
     if (this.policy === 'work') return
-    const nowMs = this.#deps.clock.monotonicMs()
+    const { clock, liveness } = this.#deps
+    const nowMs = clock.monotonicMs()
     const hasStalled = nowMs - this.#polledMs > 2 * heartbeatEveryMs
     if (hasStalled) this.#listeningSinceMs = nowMs
     this.#polledMs = nowMs
 
-    const hasHeartbeats = this.#hasHeardHalf(this.#lastHeartbeatMs, nowMs - heartbeatDueMs)
+    const hasHeartbeats = this.#isHalf((node) => liveness.lastHeartbeatMs(node) > nowMs - heartbeatDueMs)
     if (!hasHeartbeats && ping !== null) this.#pingOthers(ping)
 
-    if (this.#hasHeardHalf(this.#lastContactMs, nowMs - contactMsMax)) {
+    if (this.#hasHeardHalfSince(nowMs - contactMsMax)) {
       if (hasHeartbeats || nowMs - this.#lastAloneMs >= pingsAloneMsMin) this.#enter('working')
     } else if (nowMs - this.#listeningSinceMs >= contactMsMax) {
       this.#lastAloneMs = nowMs
       this.#enter('waiting')
     }
-    this.#settleConfirmations()
+    this.settleConfirmations()
+  }
+
+  /** Resolves the calls of `confirmContact` that have a result now. To be called when a heartbeat has arrived. */
+  settleConfirmations(): void {
+    if (this.#confirmations.length === 0) return
+    const { isWaiting } = this
+    const firstOpen = this.#confirmations.findIndex(({ sinceMs }) => !isWaiting && !this.#hasHeardHalfSince(sinceMs))
+    const settled = this.#confirmations.splice(0, firstOpen === -1 ? Infinity : firstOpen)
+    for (const { resolve } of settled) resolve(!isWaiting)
   }
 
   stop(): void {
@@ -135,24 +141,14 @@ export class Minority {
     const others = table.nodes.filter(({ number, state }) => state === 'member' && number !== localNode)
     for (const { number } of others)
       ping(number).then(
-        () => this.#noteContact(number),
+        () => this.#noteResponse(number),
         () => {},
       )
   }
 
-  #noteContact(node: NodeId): void {
-    this.#lastContactMs.set(node, this.#deps.clock.monotonicMs())
-    this.#settleConfirmations()
-  }
-
-  #settleConfirmations(): void {
-    if (this.#confirmations.length === 0) return
-    const { isWaiting } = this
-    const firstOpen = this.#confirmations.findIndex(
-      ({ sinceMs }) => !isWaiting && !this.#hasHeardHalf(this.#lastContactMs, sinceMs),
-    )
-    const settled = this.#confirmations.splice(0, firstOpen === -1 ? Infinity : firstOpen)
-    for (const { resolve } of settled) resolve(!isWaiting)
+  #noteResponse(node: NodeId): void {
+    this.#lastResponseMs.set(node, this.#deps.clock.monotonicMs())
+    this.settleConfirmations()
   }
 
   #enter(state: 'working' | 'waiting'): void {
@@ -166,8 +162,11 @@ export class Minority {
     onChange()
   }
 
-  #hasHeardHalf(lastHeardMs: ReadonlyMap<NodeId, number>, sinceMs: number): boolean {
-    return this.#isHalf((node) => (lastHeardMs.get(node) ?? -Infinity) > sinceMs)
+  /** Counts both heartbeats and responses to pings. */
+  #hasHeardHalfSince(sinceMs: number): boolean {
+    const lastContactMs = (node: NodeId): number =>
+      Math.max(this.#deps.liveness.lastHeartbeatMs(node), this.#lastResponseMs.get(node) ?? -Infinity)
+    return this.#isHalf((node) => lastContactMs(node) > sinceMs)
   }
 
   /** Whether this node and those that pass the test are at least half of the members. */

@@ -150,6 +150,7 @@ export class NodeMembership implements Membership {
     this.#unreachedNodes = new UnreachedNodes(deps.clock, deps.logger)
     this.minority = new Minority(options.minority ?? 'work', {
       node: this,
+      liveness: this.#liveness,
       clock: deps.clock,
       logger: deps.logger,
       isLockedOut: options.isLockedOut,
@@ -647,10 +648,10 @@ export class NodeMembership implements Membership {
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if (epoch !== undefined && epoch < this.#epochInTable(number)) return
 
-    this.minority.noteHeartbeat(number)
     this.fullNodes.setFull(number, heartbeat.isFull === true)
     // The assigner also passes the heartbeat to `#liveness`
     this.#assigner.noteHeartbeat(heartbeat)
+    this.minority.settleConfirmations()
     this.#slowNodes.noteHeartbeat(heartbeat)
     this.#absences.noteHeartbeat(heartbeat)
 
