@@ -134,7 +134,7 @@ export class NodeMembership implements Membership {
     this.#deps = deps
     this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
-    this.#absences = new Absences(deps.clock)
+    this.#absences = new Absences(deps.clock, (node) => this.#liveness.latestOf(node) !== undefined)
     this.#ownReplaceAfterMs = options.replaceAfterMs ?? lostMs
     this.clocks = this.#liveness.clocks
     this.#incarnation = new OwnIncarnation(options.directory, this.#liveness.startMs, deps)

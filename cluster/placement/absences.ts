@@ -15,12 +15,13 @@ const pollGapMsMax = 3_000
 export class Absences {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   #absentMs = new Map<NodeId, number>()
-  /** The nodes from which this process has received a heartbeat. It needs no other node's count for them. */
-  readonly #heardFrom = new Set<NodeId>()
+  readonly #isHeard: (node: NodeId) => boolean
   #polledMs: number
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+  /** @param isHeard whether this process has had a heartbeat of a node. It then needs no other node's count for it. */
+  constructor(clock: Pick<Clock, 'monotonicMs'>, isHeard: (node: NodeId) => boolean) {
     this.#clock = clock
+    this.#isHeard = isHeard
     this.#polledMs = clock.monotonicMs()
   }
 
@@ -38,11 +39,10 @@ export class Absences {
   }
 
   noteHeartbeat({ number, absences = [] }: Pick<Heartbeat, 'number' | 'absences'>): void {
-    this.#heardFrom.add(number)
     this.#absentMs.delete(number)
     // Without the tolerance, nodes that poll at different moments would keep raising each other's counts
     for (const [node, absentMs] of absences)
-      if (!this.#heardFrom.has(node) && absentMs > this.absentMs(node) + toleranceMs) this.#absentMs.set(node, absentMs)
+      if (!this.#isHeard(node) && absentMs > this.absentMs(node) + toleranceMs) this.#absentMs.set(node, absentMs)
   }
 
   /** This node's part of its heartbeat. */
