@@ -2,10 +2,10 @@
 // on its own disk while it cannot reach NATS. After a long partition, its new samples queue behind a spool that no
 // current replica has, so no rule can read them yet (src/replication/spooling/backlog-check.ts detects this). An outage
 // of that node's targets would page nobody, so it leaves its work to the others (offered-jobs.ts).
-import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Liveness } from './liveness.ts'
 
 type LocalNode = Readonly<{ number: NodeId; isPartitioned: boolean }>
 
@@ -17,14 +17,16 @@ const confirmedForMs = 15_000
 
 export class BackloggedNodes {
   readonly #localNode: LocalNode
+  readonly #liveness: Pick<Liveness, 'latestOf'>
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #backlogged = new Set<NodeId>()
+  #isSelfBacklogged = false
   /** When `confirmOwn` was last called, on the monotonic clock. */
   #confirmedMs = -Infinity
 
-  constructor(node: LocalNode, clock: Clock, logger: Logger) {
+  constructor(node: LocalNode, liveness: Pick<Liveness, 'latestOf'>, clock: Clock, logger: Logger) {
     this.#localNode = node
+    this.#liveness = liveness
     this.#clock = clock
     this.#logger = logger
   }
@@ -34,13 +36,9 @@ export class BackloggedNodes {
    * know who does the work then.
    */
   has(node: NodeId): boolean {
-    return this.#backlogged.has(node) && !this.#localNode.isPartitioned
-  }
-
-  noteHeartbeat({ number, isBacklogged }: Pick<Heartbeat, 'number' | 'isBacklogged'>): void {
-    if (number === this.#localNode.number) return
-    if (isBacklogged === true) this.#backlogged.add(number)
-    else this.#backlogged.delete(number)
+    const isSelf = node === this.#localNode.number
+    const isBacklogged = isSelf ? this.#isSelfBacklogged : this.#liveness.latestOf(node)?.isBacklogged === true
+    return isBacklogged && !this.#localNode.isPartitioned
   }
 
   /** Marks this node as backlogged for the next `confirmedForMs`. */
@@ -50,18 +48,16 @@ export class BackloggedNodes {
 
   /** To be called before each heartbeat, so that all nodes learn of a change together. */
   poll(): void {
-    const { number } = this.#localNode
     const isBacklogged = this.#clock.monotonicMs() - this.#confirmedMs < confirmedForMs
-    if (isBacklogged === this.#backlogged.has(number)) return
+    if (isBacklogged === this.#isSelfBacklogged) return
+    this.#isSelfBacklogged = isBacklogged
 
     if (isBacklogged) {
-      this.#backlogged.add(number)
       this.#logger.warn(
         {},
         'This node has a large backlog of spooled samples: other nodes scrape and evaluate rules in its place until a replica has them',
       )
     } else {
-      this.#backlogged.delete(number)
       this.#logger.info(
         {},
         'The backlog of spooled samples no longer delays this node: it scrapes and evaluates rules again',

@@ -156,7 +156,7 @@ export class NodeMembership implements Membership {
       isLockedOut: options.isLockedOut,
       onChange: () => this.#assigner.updateShare(),
     })
-    this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
+    this.backloggedNodes = new BackloggedNodes(this, this.#liveness, deps.clock, deps.logger)
     this.leavingNodes = new LeavingNodes(this, this.#liveness, (node) => this.#storage.holdsDrain(node), deps.clock)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slowNodes = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)

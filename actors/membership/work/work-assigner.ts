@@ -128,7 +128,6 @@ export class WorkAssigner {
     const lastWorkedMs = this.#liveness.lastWorkedWallMs(number)
 
     this.#liveness.noteHeartbeat(heartbeat)
-    this.#deps.backlogged.noteHeartbeat(heartbeat)
 
     // A starting process has no configuration yet, and sends an empty checksum
     const hasRestarted =

@@ -29,7 +29,7 @@ export type WorkingNodesDependencies = Readonly<{
   /** The nodes that have no disk space for samples. */
   full: Pick<FullNodes, 'has'>
   /** The nodes whose new samples wait behind older ones that NATS has yet to accept. */
-  backlogged: Pick<BackloggedNodes, 'has' | 'noteHeartbeat' | 'poll'>
+  backlogged: Pick<BackloggedNodes, 'has' | 'poll'>
 }>
 
 export type IdleReason = Absence | 'backlogged'
