@@ -395,8 +395,7 @@ export class NodeMembership implements Membership {
   get replaceAfterMs(): number {
     const planner = plannerOf(this) ?? this.number
     const heartbeat = planner === this.number ? undefined : this.#liveness.latestOf(planner)
-    if (heartbeat === undefined) return this.#ownReplaceAfterMs
-    return heartbeat.replaceAfterMs ?? lostMs
+    return heartbeat?.replaceAfterMs ?? this.#ownReplaceAfterMs
   }
 
   isClaimed(shard: ShardId): boolean {

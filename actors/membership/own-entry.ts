@@ -1,10 +1,9 @@
 // Keeps this node's entry in the table up to date: its incarnation, its memory, its protocol number, whether it
-// receives writes, its retention rules, its former names, and the address and certificate by which others reach it.
+// receives writes, its retention rules, and the address and certificate by which others reach it.
 //
 // The incarnation identifies the current run of the node's process.
 import { nodeOf, type ClusterTable, type Incarnation, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import { currentProtocol } from '../../protocols/bus/protocol.ts'
-import { withFormerNames } from './former-names.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
 import type { Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
@@ -22,8 +21,6 @@ export class OwnEntry {
   readonly #deps: OwnEntryDependencies
   /** The node's memory for series; 0 for no limit. */
   readonly #headBytes: number
-  /** The names that the entry had at the start, to restore them if an older release drops them. */
-  readonly #formerNames: readonly string[]
   #isPublishing = false
   #hasReceivedWrite = false
   #retentionRules: StatedRules | undefined
@@ -32,7 +29,6 @@ export class OwnEntry {
     this.#options = options
     this.#deps = deps
     this.#headBytes = headBytesOf(options)
-    this.#formerNames = nodeOf(deps.membership.table, deps.membership.number)?.formerNames ?? []
   }
 
   /**
@@ -71,15 +67,12 @@ export class OwnEntry {
     // `fence` is set once this process must stop acting as a member
     if (entry === undefined || fence !== null) return null
 
-    // These fields are checked on every call, because an older release drops them when it changes the table.
     const reads = currentProtocol
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
     const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites
     const retentionRules = this.#retentionRules
-    const entryWithNames = withFormerNames(entry, this.#formerNames)
     const isCurrent =
-      entryWithNames === entry &&
       entry.address === address &&
       entry.certificate === certificate &&
       entry.reads === reads &&
@@ -89,16 +82,7 @@ export class OwnEntry {
       entry.incarnation?.id === incarnation?.id
     if (isCurrent) return null
 
-    const updated = {
-      ...entryWithNames,
-      address,
-      certificate,
-      reads,
-      headBytes,
-      receivesWrites,
-      retentionRules,
-      incarnation,
-    }
+    const updated = { ...entry, address, certificate, reads, headBytes, receivesWrites, retentionRules, incarnation }
     return { nodes: table.nodes.map((node) => (node === entry ? updated : node)) }
   }
 }

@@ -28,7 +28,7 @@ export const partitionedMs = 3 * heartbeatEveryMs
 export const unresponsiveMs = partitionedMs + marginMs
 /**
  * Time without a heartbeat after which queries, imports and recoveries no longer wait for a node, and it gets no new
- * replicas. It is also the lowest value of --cluster.replace-after, and the fixed one of releases up to 0.10.
+ * replicas. It is also the lowest value of --cluster.replace-after.
  */
 export const lostMs = 60 * heartbeatEveryMs
 /** A disk whose syncs take longer than this is slow. */

@@ -21,11 +21,8 @@ export const compareEveryMs = 10_000
  */
 const confirmationsMin = 3
 
-/**
- * `checksum` is that of the node's targets; undefined if its release does not compare targets. `isConfiguredAlike` says
- * that it has the same configuration as this node.
- */
-export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
+/** `checksum` is that of the node's targets. `isConfiguredAlike` says that it has this node's configuration. */
+export type ComparedNode = Readonly<{ number: NodeId; checksum: number; isConfiguredAlike: boolean }>
 
 export class TargetComparison {
   /** The checksum of this node's targets at the last round. */
@@ -61,7 +58,7 @@ export class TargetComparison {
     const difference = this.#differences.getOrInsertComputed(node.number, () => new Difference())
 
     const inputs = [this.checksum, node.checksum, node.isConfiguredAlike].join()
-    const isUnchanged = node.checksum !== undefined && inputs === difference.confirmedInputs
+    const isUnchanged = inputs === difference.confirmedInputs
     difference.rounds++
     // Nodes discover a change at slightly different times, so most differences last only one round
     const isFirstRound = difference.rounds === 1

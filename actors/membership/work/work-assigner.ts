@@ -241,7 +241,7 @@ export class WorkAssigner {
       .filter((number) => number !== this.#localNode.number)
       .map((number) => ({
         number,
-        checksum: this.#liveness.latestOf(number)?.targets,
+        checksum: this.#liveness.latestOf(number)!.targets,
         isConfiguredAlike: this.workingNodes.configurationOf(number) === this.workingNodes.appliedChecksum,
       }))
     void this.#comparison.compare(targets, others)
