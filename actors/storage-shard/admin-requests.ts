@@ -26,7 +26,6 @@ import { beginsWithGap, gapsIn } from '../../src/storage/shards/shared/losses.ts
 import { writeManifest } from '../../src/storage/shards/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import { uncutSamples } from '../../src/storage/shards/worker/window-block.ts'
-import { offerOlderProgress } from '../../src/storage/shards/shared/older-manifests.ts'
 import { assert } from '../../src/core/base/assert.ts'
 import type { SeriesOperation } from './series-requests.ts'
 
@@ -237,7 +236,6 @@ function linkShard(state: WorkerState, { shard, directory }: RequestOf<Operation
   const files = [
     ...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory),
     ...blocks.linkTo(shard, directory),
-    ...offerOlderProgress(ports.disk, directory, manifests.of(shard).deletedUntil),
   ]
   const bytes = writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard))
   return [...files, { name: 'shard/manifest', bytes }]

@@ -1,21 +1,20 @@
 // Compatibility of manifests with release 0.3. A manifest has the losses, the ledger, and `deletedUntil` (the first
 // offset of the log whose deletions the blocks may lack).
 //
-// That release has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in
-// the manifests that it copies during an upgrade, so they stay in the file. They are empty unless 0.3 has filled them.
+// That release has no ledger, but a list of deletions for each loss, and one for imports. Release 0.11 requires the
+// latter in the manifests that it copies during an upgrade, so an empty one stays in the file.
 //
-// Up to that release, `deletedUntil` was stored in a separate file, `deletions`, beside the manifest. Transfers of a
-// replica still include that file.
+// Up to that release, `deletedUntil` was stored in a separate file, `deletions`, beside the manifest. Release 0.11
+// still includes that file in the transfer of a replica.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
-import type { CopiedFile } from '../../../../protocols/bus/peer-message.ts'
 import { count, object } from '../../../core/base/shape.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../../../core/ports/state-file.ts'
+import { readState, type StateFormat } from '../../../core/ports/state-file.ts'
 
 type Deletions = readonly BatchDeletion[]
 export type AnyManifest = Readonly<{ ledger?: Deletions; losses: readonly object[]; importDeletions: Deletions }>
 
-/** The fields that every written manifest must have for release 0.3. */
+/** The fields that every written manifest must have for release 0.11. */
 export const olderFields = { importDeletions: [] }
 
 /** Converts a manifest of any release: moves the deletions for imports to the ledger, and fills in missing fields. */
@@ -53,15 +52,4 @@ export function removeOlderProgress(disk: Disk, directory: string): void {
   if (!disk.exists(`${directory}/deletions`)) return
   disk.remove(`${directory}/deletions`)
   disk.syncDirectory(directory)
-}
-
-/**
- * Writes the file `deletions` into the directory of a transfer, and returns its entry for the list of files.
- * @param offset the value of `deletedUntil`. Its default, 0, needs no file.
- */
-export function offerOlderProgress(disk: Disk, directory: string, offset: number): CopiedFile[] {
-  if (offset === 0) return []
-  const name = 'shard/deletions'
-  writeState(disk, `${directory}/${name}`, progressFormat, { offset })
-  return [{ name, bytes: disk.stat(`${directory}/${name}`).sizeBytes }]
 }

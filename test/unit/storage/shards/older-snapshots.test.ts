@@ -1,13 +1,11 @@
 // What becomes of a valid snapshot that an older version has renamed. test/sim/snapshot-recovery.test.ts has whole
 // servers.
 import { expect, it } from 'vitest'
+import { crc32c } from '../../../../src/core/base/crc32c.ts'
+import { replaceFile } from '../../../../src/core/ports/disk.ts'
 import { recoverSnapshots } from '../../../../src/storage/data-directory/older-snapshots.ts'
 import { emptyManifest, writeManifest } from '../../../../src/storage/shards/shared/manifest-file.ts'
-import {
-  offerOlderProgress,
-  olderProgress,
-  removeOlderProgress,
-} from '../../../../src/storage/shards/shared/older-manifests.ts'
+import { olderProgress, removeOlderProgress } from '../../../../src/storage/shards/shared/older-manifests.ts'
 import { shardDirectory } from '../../../../src/storage/shards/shared/shard-files.ts'
 import { blockNames } from '../../../../src/storage/tsdb/block/directory.ts'
 import { loggerInto } from '../../../support/observed.ts'
@@ -86,13 +84,15 @@ it.each([
   },
 )
 
-it.each([0, 7])('the progress of deletions until %i is offered to release 0.3, and removed durably', (offset) => {
+it.each([null, 7])('the progress of deletions of release 0.3 is read as %s, and removed durably', (offset) => {
   const { disk } = startParts()
   disk.makeDirectory('/data/shard')
   disk.syncDirectory('/data')
   const stored = () => olderProgress(afterPowerCut(disk), '/data/shard', expect.unreachable)
-  expect([offerOlderProgress(disk, '/data', offset).length, stored()]).toEqual(offset === 0 ? [0, null] : [1, offset])
+  const progress = { offset, check: crc32c(Buffer.from(`deletions until ${offset}`)) }
+  if (offset !== null) replaceFile(disk, '/data/shard/deletions', Buffer.from(JSON.stringify(progress)))
+  expect(stored()).toBe(offset)
   const { operations } = disk
   removeOlderProgress(disk, '/data/shard')
-  expect([stored(), disk.operations > operations]).toEqual([null, offset > 0])
+  expect([stored(), disk.operations > operations]).toEqual([null, offset !== null])
 })

@@ -1,10 +1,10 @@
 // Changes of whole directories that snapshots and deletions rely on must survive a crash.
 import { expect, it } from 'vitest'
+import { crc32c } from '../../../../../src/core/base/crc32c.ts'
 import { seededRng } from '../../../../../src/core/base/rng.ts'
 import { equals } from '../../../../../src/core/model/matcher.ts'
-import { makeDurableDirectory } from '../../../../../src/core/ports/disk.ts'
+import { makeDurableDirectory, replaceFile } from '../../../../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../../../../src/core/ports/simulated/disk.ts'
-import { offerOlderProgress } from '../../../../../src/storage/shards/shared/older-manifests.ts'
 import { operations } from '../../../../../src/storage/shards/shared/operations.ts'
 import { newestSnapshotOffset } from '../../../../../src/storage/shards/shared/shard-files.ts'
 import { linkChild } from '../../../../../src/storage/shards/worker/shard-split.ts'
@@ -45,9 +45,8 @@ it('the child of a split is whole once it appears, and never mixed with an earli
 
 it('the progress of deletions in the file of release 0.3 does not return once the manifest has replaced it', () => {
   const { disk } = startParts()
-  disk.makeDirectory('/copy/shard')
-  offerOlderProgress(disk, '/copy', 5)
-  disk.rename('/copy/shard/deletions', '/data/promhive/shards/0/deletions')
+  const progress = { offset: 5, check: crc32c(Buffer.from('deletions until 5')) }
+  replaceFile(disk, '/data/promhive/shards/0/deletions', Buffer.from(JSON.stringify(progress)))
   const { manifests } = startParts(disk)
   expect(manifests.of(0).deletedUntil).toBe(5)
   manifests.change(0, { deletedUntil: 9 })
