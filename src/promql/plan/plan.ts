@@ -49,8 +49,6 @@ export type PlanOptions = Readonly<{
   lookbackMs: number
   /** Step of subqueries that do not state one. May depend on the range. */
   defaultSubqueryStepMs: number | ((rangeMs: number) => number)
-  /** Leaves get no `operations`. Tests compare the results of the usual plans with those of such a plan. */
-  plainLeaves?: boolean
   /** Default: none. */
   features?: Partial<PromqlFeatures>
   /**
@@ -191,7 +189,7 @@ class PlanBuilder {
       if (isInvariant && isWorthEvaluatingOnce) return this.#constant(expr, grid)
     }
 
-    const perSeries = this.#options.plainLeaves === true ? null : this.#perSeries.of(expr, grid)
+    const perSeries = this.#perSeries.of(expr, grid)
     if (perSeries !== null && perSeries.operations.length > 0) return this.#pushedDown(perSeries, grid)
 
     switch (expr.kind) {

@@ -1,9 +1,10 @@
 // Operators and functions give the same results in a leaf as in the coordinator, and only these results leave the
 // shard.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { Budget, matrixSeries, plan, runLeaf, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
+import { PerSeriesFinder } from '../../../src/promql/plan/per-series.ts'
 import { parseSeriesDescription } from '../../../src/promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 
@@ -23,6 +24,16 @@ for (const line of [
 const budget = () => new Budget({ samplesMax: 1e6 })
 const range = { startMs: 0, endMs: 1_080_000, stepMs: 90_000, lookbackMs: 300_000, defaultSubqueryStepMs: 60_000 }
 const planOf = (text: string, options = {}) => plan(parseExpr(text, allFeatures).expr, { ...range, ...options })
+
+/** Runs `work` with a planner that finds no operations for its leaves, and so leaves them all to the coordinator. */
+function withPlainLeaves(work) {
+  const finder = vi.spyOn(PerSeriesFinder.prototype, 'of').mockReturnValue(null)
+  try {
+    return work()
+  } finally {
+    finder.mockRestore()
+  }
+}
 
 function outcome(text: string, options) {
   try {
@@ -78,7 +89,7 @@ it('gives the same series, annotations and statistics as the coordinator', () =>
       features: { delayedNameRemoval: rng.chance(0.3) },
       ...(rng.chance(0.3) && { startMs: timeMs, endMs: timeMs, stepMs: 0 }),
     }
-    const wanted = outcome(text, { ...options, plainLeaves: true })
+    const wanted = withPlainLeaves(() => outcome(text, options))
     expect(outcome(text, options), `${text} ${JSON.stringify(options)}`).toEqual(wanted)
     if (wanted.series.length > 0 && planOf(text, options).leaves.some(({ leaf }) => leaf.operations?.length > 0))
       pushedWithResult++
@@ -115,5 +126,6 @@ it.each([
 })
 
 it('leaves operations to the coordinator in the plan that these tests compare with', () => {
-  expect(planOf('sum(x * 8)', { plainLeaves: true }).leaves.map(({ leaf }) => leaf.operations)).toEqual([[]])
+  const { leaves } = withPlainLeaves(() => planOf('sum(x * 8)'))
+  expect(leaves.map(({ leaf }) => leaf.operations)).toEqual([[]])
 })
