@@ -318,7 +318,7 @@ export interface Membership {
   revisionOf(node: NodeId): number
   /** Connects the parts of the storage as they open. Fields that are left out keep their current values. */
   attachStorage(facts: Partial<StorageFacts>): void
-  /** A node's disk space at its last heartbeat; undefined if it is starting, or runs an older release. */
+  /** A node's disk space at its last heartbeat; undefined if it is starting. */
   diskOf(node: NodeId): DiskReport | undefined
   /**
    * The newest records that a node has acknowledged to clients, and that replicas may lack. Those of another node are

@@ -43,7 +43,7 @@ export class SlowNodes {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #roundTrips: RoundTrips
-  /** From each node's last heartbeat; undefined if its release sends no report. */
+  /** From each node's last heartbeat. */
   readonly #reports = new Map<NodeId, LatencyReport | undefined>()
   /** The number of successive checks that have found this node slow. */
   #slowChecks = 0
@@ -118,7 +118,7 @@ export class SlowNodes {
 
   /** Selects as many of the nodes that have declared themselves slow as the hive can do without. */
   #chooseSlowNodes(alive: readonly NodeId[], majority: number): ReadonlyMap<NodeId, SlowPart> {
-    // A node without a report may be a planner of an older release, which would move nothing.
+    // A node counts as alive before its first heartbeat, when it may be unable to take the work
     if (alive.some((node) => this.#reports.get(node) === undefined)) return new Map()
 
     const declared = alive.flatMap((node) => {

@@ -39,8 +39,8 @@ function keepLargest(bytesByShard: Map<ShardId, number>, shard: ShardId, bytes: 
 }
 
 /**
- * Any replica counts as fitting on a node that has sent no report. Such a node runs an older release, or is starting
- * and will check its space before it copies a replica.
+ * Any replica counts as fitting on a node that has sent no report. Such a node is starting, and will check its space
+ * before it copies a replica.
  */
 export class DiskSpace {
   /** By node: its report, and the sizes of its in-sync replicas. */

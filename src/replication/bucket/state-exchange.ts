@@ -101,7 +101,7 @@ export class StateExchange {
     return otherNodes(table, localNumber).map(({ number }) => number)
   }
 
-  /** Null if the node is down, has no bucket, or runs an earlier release. */
+  /** Null if the node is down, or has no bucket. */
   #request<Q, A>(subject: RequestSubject<Q, JsonText<A>>, request: NoInfer<Q>, deadlineMs: number): Promise<A | null> {
     return sendRequest(this.#deps.bus, subject, request, deadlineMs).then(decodeJsonText, () => null)
   }

@@ -1,7 +1,7 @@
 // Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner
-// uses the same reports, but may have outdated reports or run an older release. So the node checks twice: before a
-// copy, with the size that the source reports, and afterwards, with the real size. Retention does not count a replica
-// until it has passed the second check and become in-sync. The source is the node from which a replica is copied.
+// uses the same reports, but they may be outdated. So the node checks twice: before a copy, with the size that the
+// source reports, and afterwards, with the real size. Retention does not count a replica until it has passed the second
+// check and become in-sync. The source is the node from which a replica is copied.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { Serial } from '../../core/base/serial.ts'
 import type { ShardId } from '../../core/model/ids.ts'

@@ -1,5 +1,4 @@
-// Asks every node for the facts from which stop-obstacles.ts decides whether a node can be stopped. This file uses only
-// the requests of queries, which older nodes understand too, so it works during an upgrade.
+// Asks every node for the facts from which stop-obstacles.ts decides whether a node can be stopped.
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { owes } from '../../../cluster/placement/later-logs.ts'

@@ -334,7 +334,7 @@ export class HiveHolders implements SeriesHolders {
     if (lacksUnapplied) return
 
     if (signal?.aborted === true || !(reason instanceof PromhiveError)) throw reason
-    // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
+    // Another replica may have an intact copy of a damaged file
     if (!['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)) throw reason
 
     if (bypassesLeader) this.#avoidFollowers()

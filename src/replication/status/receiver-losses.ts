@@ -51,7 +51,7 @@ function* connectionLosses(departing: Nodes, remaining: Nodes): Iterable<Loss> {
     const isUnreachableFor = (node: ClusterNodeStatus): boolean => unreachableAddressesOf(node).includes(address)
     if (!remaining.every(isUnreachableFor)) continue
 
-    // Every node tests the addresses that can be in `missingReceivers`. Releases before 0.10 test no others
+    // Every node tests the addresses that can be in `missingReceivers`. It tests the others only on demand
     const isTestedByAll = firstRemaining.missingReceivers?.includes(address) === true
     const hasTested = (node: ClusterNodeStatus): boolean => isTestedByAll || node.unreachableReceivers !== undefined
     yield {

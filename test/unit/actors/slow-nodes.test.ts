@@ -17,8 +17,8 @@ function hiveOf(syncsMs) {
   }
 
   function exchangeHeartbeats() {
-    for (const { number, detector, isOlderRelease } of nodes) {
-      const latency = isOlderRelease ? undefined : detector.report()
+    for (const { number, detector, hasNoReport } of nodes) {
+      const latency = hasNoReport ? undefined : detector.report()
       for (const receiver of nodes) receiver.detector.noteHeartbeat({ number, latency })
     }
   }
@@ -108,7 +108,7 @@ it.each([
   { name: 'both hand over their work', lastNode: {}, relieved: [2, 3] },
   { name: 'one keeps its work if another node is down', lastNode: { isDown: true }, relieved: [2] },
   { name: 'one keeps its work if another node is draining', lastNode: { state: 'draining' }, relieved: [2] },
-  { name: 'both keep their work beside an older release', lastNode: { isOlderRelease: true }, relieved: [] },
+  { name: 'both keep their work beside a node without a report', lastNode: { hasNoReport: true }, relieved: [] },
 ])('with two slow nodes of five, $name', ({ lastNode, relieved }) => {
   const { nodes, check } = hiveOf([quickMs, slowMs, slowMs, quickMs, quickMs])
   check(10)
