@@ -17,3 +17,8 @@ export function countMembers<Node extends Readonly<{ state: NodeState }>>(
 export function isMinority({ reached, total }: Quorum): boolean {
   return 2 * reached < total
 }
+
+/** Stricter than `isMinority`: also true for exactly half. It is false on at most one side of a partition. */
+export function lacksMajority({ reached, total }: Quorum): boolean {
+  return 2 * reached <= total
+}

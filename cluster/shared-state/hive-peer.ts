@@ -19,6 +19,7 @@ import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { compareText } from '../../src/core/model/labels.ts'
 import { within, type Clock } from '../../src/core/ports/clock.ts'
+import { lacksMajority } from '../placement/quorum.ts'
 import { HiveLink } from './hive-link.ts'
 import type { Rejoin } from './rejoin.ts'
 import type { SharedState } from './state.ts'
@@ -157,7 +158,8 @@ export class HivePeer {
 
   /** Whether the states of half of the members, or more, cannot reach this node. */
   get isInMinority(): boolean {
-    return 2 * this.#linksThatAre('down').length > this.#links.size
+    const total = this.#links.size + 1
+    return lacksMajority({ reached: total - this.#linksThatAre('down').length, total })
   }
 
   get queued(): number {
