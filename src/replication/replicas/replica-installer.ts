@@ -1,15 +1,26 @@
 // Moves a downloaded replica from its staging directory (replica-fetcher.ts) into the data directory, in place of this
 // node's old replica of the shard. Where the new replica has a loss, a time range in which it may lack samples, the
 // blocks of the old replica are kept.
-import type { Offset, ShardId } from '../../core/model/ids.ts'
+import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
+import type { ShardId } from '../../core/model/ids.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { isGap, overlaps, spanOf } from '../../storage/shards/shared/losses.ts'
 import { loadManifest, type Manifest } from '../../storage/shards/shared/manifest-file.ts'
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shards/shared/shard-files.ts'
-import { blockNames, isDamaged, setAsideBlock } from '../../storage/tsdb/block/directory.ts'
-import { readMeta } from '../../storage/tsdb/block/meta.ts'
+import { blockNames, isDamaged, linkBlock, setAsideBlock } from '../../storage/tsdb/block/directory.ts'
+import {
+  blockHints,
+  isOfLateRecords,
+  newCompaction,
+  readMeta,
+  repairHint,
+  writeMeta,
+  type BlockMeta,
+} from '../../storage/tsdb/block/meta.ts'
+import { derivedUlid, lateBlockUlid, nextUlid, offsetBeforeLog } from '../../storage/tsdb/block/ulid.ts'
 
 /** `hive` is the hive's identity, which tells its blocks from those of another Promhive. */
 type Dependencies = Readonly<{ disk: Disk; dataDirectory: string; hive: string; workers: StorageWorkers }>
@@ -38,9 +49,9 @@ export class ReplicaInstaller {
     // Blocks of the old replica may join the new one only if they have missed no deletion. So both must have applied
     // deletions up to the same offset. The offset of the source, the node that was copied, is 0 if it knows of no
     // deletion, as after it has lost its history
-    const deletedUntilIn = (path: string): Offset => loadManifest(disk, path).deletedUntil
-    const sourceOffset = deletedUntilIn(`${staging}/shard`)
-    const hasAllDeletions = sourceOffset === 0 || sourceOffset === deletedUntilIn(shardDirectory(dataDirectory, shard))
+    const oldManifest = loadManifest(disk, shardDirectory(dataDirectory, shard))
+    const sourceOffset = loadManifest(disk, `${staging}/shard`).deletedUntil
+    const hasAllDeletions = sourceOffset === 0 || sourceOffset === oldManifest.deletedUntil
 
     // A gap is a loss from missed records. The old head may have samples that the source has missed. Write the head
     // as blocks, because `#rescue` keeps only blocks
@@ -52,17 +63,24 @@ export class ReplicaInstaller {
 
     await dropOld()
     const mayJoin = reusesBlocks && hasAllDeletions
-    const rescuedBlocks = manifest === null ? [] : this.#rescue(shard, staging, manifest, mayJoin)
+    const oldGaps = oldManifest.losses.filter(isGap)
+    const rescuedBlocks = manifest === null ? [] : this.#rescue(shard, staging, manifest, { mayJoin, oldGaps })
     this.#place(shard, staging, rescuedBlocks)
   }
 
   /**
    * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only
    * intact copy. The blocks join the new replica if `mayJoin`, and are otherwise set aside.
+   * `oldGaps` are the times in which the old replica has missed records.
    * @returns the names of the blocks that join. They stay in the data directory, because a later attempt would remove
    * them from the staging directory.
    */
-  #rescue(shard: ShardId, staging: string, { losses }: Manifest, mayJoin: boolean): string[] {
+  #rescue(
+    shard: ShardId,
+    staging: string,
+    { losses }: Manifest,
+    { mayJoin, oldGaps }: Readonly<{ mayJoin: boolean; oldGaps: readonly TimeSpan[] }>,
+  ): string[] {
     const { disk, dataDirectory } = this.#deps
     const rescuedBlocks: string[] = []
     if (losses.length === 0) return rescuedBlocks
@@ -70,7 +88,8 @@ export class ReplicaInstaller {
     for (const name of blockNames(disk, dataDirectory)) {
       const path = `${dataDirectory}/${name}`
       if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
-      const span = spanOf(readMeta(disk, path))
+      const meta = readMeta(disk, path)
+      const span = spanOf(meta)
       // The samples of a pending import are safe in the block that is being imported
       const overlapsLoss = losses.some((loss) => loss.isImport !== true && overlaps(loss, span))
       if (!overlapsLoss) continue
@@ -83,12 +102,46 @@ export class ReplicaInstaller {
       }
 
       const staged = `${staging}/blocks/${name}`
+      const oldHasGap = oldGaps.some((gap) => overlaps(gap, span))
+      const sourceHasGap = losses.some((loss) => isGap(loss) && overlaps(loss, span))
+      const stagedSamples = unlessUnusable(() => readMeta(disk, staged))?.stats.numSamples
+      const mayDiffer = oldHasGap || (sourceHasGap && stagedSamples !== meta.stats.numSamples)
+      if (mayDiffer) {
+        rescuedBlocks.push(this.#linkAsRepair(shard, staging, meta))
+        continue
+      }
+
       const isIntactAtSource = disk.exists(staged) && !losses.some(({ block }) => block === name)
       if (isIntactAtSource) continue
       disk.remove(staged)
       rescuedBlocks.push(name)
     }
     return rescuedBlocks
+  }
+
+  /**
+   * Links a block of the old replica like one from a repair: under a new name, and without its ancestry. Returns that
+   * name.
+   *
+   * Replicas name a block after its time window, even if one of them has missed records. With its old name or ancestry,
+   * the block would pass for the new replica's block of that window, which would then be deleted or never be cut.
+   */
+  #linkAsRepair(shard: ShardId, staging: string, meta: BlockMeta): string {
+    const { disk, dataDirectory } = this.#deps
+    // The first letters of the name decide between samples of the same time, so late samples keep theirs
+    const precedence = isOfLateRecords(meta)
+      ? meta.compaction.sources[0]!
+      : lateBlockUlid(shard, meta.minTime, meta.maxTime, offsetBeforeLog)
+    let ulid = derivedUlid(precedence, `rescued ${meta.ulid} ${meta.stats.numSamples}`)
+    while (disk.exists(`${dataDirectory}/${ulid}`) || disk.exists(`${staging}/blocks/${ulid}`)) ulid = nextUlid(ulid)
+
+    const unfinished = `${dataDirectory}/${ulid}.tmp`
+    disk.remove(unfinished)
+    linkBlock(disk, `${dataDirectory}/${meta.ulid}`, unfinished)
+    writeMeta(disk, unfinished, { ...meta, ulid, compaction: newCompaction(ulid, [blockHints.outOfOrder, repairHint]) })
+    disk.rename(unfinished, `${dataDirectory}/${ulid}`)
+    disk.syncDirectory(dataDirectory)
+    return ulid
   }
 
   /** Moves the staged replica into place. The shard's directory comes last, because a restart opens any that exists. */

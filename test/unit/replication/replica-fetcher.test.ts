@@ -8,13 +8,16 @@ import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { filesBelow } from '../../../src/core/ports/files-below.ts'
 import { ReplicaFetcher, transferredFiles } from '../../../src/replication/replicas/replica-fetcher.ts'
+import { gapId } from '../../../src/storage/shards/shared/losses.ts'
+import { cutUntil } from '../../../src/storage/shards/worker/block-owners.ts'
 import { emptyManifest, writeManifest } from '../../../src/storage/shards/shared/manifest-file.ts'
-import { blockNames } from '../../../src/storage/tsdb/block/directory.ts'
-import { readMeta } from '../../../src/storage/tsdb/block/meta.ts'
+import { blockNames, openBlocks } from '../../../src/storage/tsdb/block/directory.ts'
+import { newCompaction, readMeta } from '../../../src/storage/tsdb/block/meta.ts'
+import { PageCache } from '../../../src/storage/tsdb/block/pages.ts'
 import { Tombstones, writeTombstones } from '../../../src/storage/tsdb/block/tombstones.ts'
 import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
 import { afterPowerCut } from '../../support/storage/disk-checks.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
 
 const [a, b, c] = [1, 2, 3].map((timeMs) => ulidFrom(timeMs, ''))
 const own = { shard: 0, shards: 2, generation: 1, hive: 'hive' }
@@ -68,7 +71,9 @@ function node(manifest = null, deps = {}) {
     await clock.sleep(20)
     world.events.push(tombstones)
   }
-  const parts = { peers: { request }, workers: { request: merge }, disk, clock, dataDirectory: '/data', hive: 'hive' }
+  // The only request to the old replica is to write its head as blocks, and it has no head here
+  const workers = { request: merge, requestOwner: async () => null }
+  const parts = { peers: { request }, workers, disk, clock, dataDirectory: '/data', hive: 'hive' }
   const fetcher = new ReplicaFetcher({ ...parts, bytesPerSecond: Infinity, ...deps })
   /** Resolves with the state at the moment at which the fetcher has finished. */
   const make = async (reusesBlocks?, clear = () => slowly('dropped')) => {
@@ -203,6 +208,69 @@ it.each([
   for (const directory of ['/data', '/old']) block(directory, a, own, 'a longer name')
   await make()
   expect(contentOf(disk, `/data/${a}`)).toEqual(contentOf(disk, `${expected}/${a}`))
+})
+
+const gap = { id: gapId(3), startMs: 12, endMs: 14, cause: '', ledgerLength: 0, deletions: [] }
+const rewrittenFromA = { ...newCompaction(a), level: 2, parents: [{ ulid: a, minTime: 10, maxTime: 20 }] }
+
+/** Writes a block of the window from 10 to 19 with samples at these times. Block b is a rewrite of block a. */
+function windowBlock(disk, directory, ulid, times) {
+  makeDurableDirectory(disk, directory)
+  const rows = [{ labels: { __name__: 'm' }, samples: times.map((timeMs) => [timeMs, 1]) }]
+  const compaction = ulid === b ? rewrittenFromA : newCompaction(a)
+  writeBlock(disk, directory, rows, { ulid, shard: own, minTime: 10, maxTime: 20, compaction })
+}
+
+/** The blocks that a storage keeps when it opens the data directory. */
+const openedIn = (disk) => openBlocks(disk, new PageCache(0), '/data').blocks
+const timesIn = (block) => {
+  const matchers = [{ name: '__name__', kind: '=', value: 'm' }]
+  const [samples] = Object.values(readAll(block.select({ matchers, startMs: 0, endMs: 100 })))
+  return samples.map(([timeMs]) => timeMs).join()
+}
+
+it.each([
+  ['are the same', a, a],
+  ['differ, because it has rewritten its own', b, a],
+  ['differ, because the source has rewritten its own', a, b],
+])('keeps both blocks of a window in which the source has a gap, if their names %s', async (_, ownName, sourceName) => {
+  const { disk, make } = node({ losses: [gap], blocks: [{ ulid: sourceName }] })
+  windowBlock(disk, source, sourceName, [10, 15])
+  windowBlock(disk, '/data', ownName, [13, 15, 17])
+  const { durable } = await make()
+  expect(openedIn(durable).map(timesIn).sort()).toEqual(['10,15', '13,15,17'])
+})
+
+it.each([
+  ['a gap', gap],
+  ['damaged it', { ...loss, block: a }],
+])('does not take a block in which it has a gap for that of a source that has %s', async (_, sourceLoss) => {
+  const { disk, make } = node({ losses: [sourceLoss], blocks: [{ ulid: a }] })
+  windowBlock(disk, source, a, [10, 15])
+  windowBlock(disk, '/data', a, [13, 15])
+  makeDurableDirectory(disk, replica)
+  writeManifest(disk, replica, {
+    ...emptyManifest,
+    blocks: [{ ulid: a, source: a, startMs: 10, endMs: 19 }],
+    losses: [{ ...gap, startMs: 10, endMs: 11 }],
+  })
+  const { durable } = await make()
+  expect(openedIn(durable).map(timesIn).sort()).toEqual(['10,15', '13,15'])
+})
+
+it('keeps one block if the source has the same one in spite of its gap', async () => {
+  const { disk, make } = node({ losses: [gap], blocks: [{ ulid: a }] })
+  for (const directory of [source, '/data']) windowBlock(disk, directory, a, [10, 15])
+  const { durable, error } = await make()
+  expect([error, blockNames(durable, '/data')]).toEqual([undefined, [a]])
+})
+
+it('lets the new replica cut a window with a gap that the source still has in its head', async () => {
+  const { disk, make } = node({ losses: [gap] })
+  windowBlock(disk, '/data', a, [13])
+  const blocks = openedIn((await make()).durable)
+  expect([blocks.map(timesIn), cutUntil(blocks, 0)]).toEqual([['13'], -Infinity])
+  expect(blocks[0].meta.compaction.sources).not.toContain(a)
 })
 
 it('sets its own block aside beside that of the source, and in place of one from an earlier attempt', async () => {

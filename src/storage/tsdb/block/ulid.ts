@@ -97,8 +97,11 @@ export function logPlaceOf(lateUlid: string): string {
   return lateUlid.slice(timeLetters, precedenceLetters)
 }
 
+/** In the name of a block, in place of a log offset. It makes the block's samples win over all late samples. */
+export const offsetBeforeLog = 0
+
 /** What `logPlaceOf` returns for imported and repaired blocks, which are not from the log. */
-export const beforeAllPlaces = toLetters(0, offsetLetters)
+export const beforeAllPlaces = toLetters(offsetBeforeLog, offsetLetters)
 
 /** Comes after every `logPlaceOf`. */
 export const afterAllPlaces = '~'

@@ -21,7 +21,7 @@ import { PageCache } from '../../../tsdb/block/pages.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
-import { derivedUlid, lateBlockUlid, nextUlid } from '../../../tsdb/block/ulid.ts'
+import { derivedUlid, lateBlockUlid, nextUlid, offsetBeforeLog } from '../../../tsdb/block/ulid.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
 import { sampleCount } from '../../../tsdb/chunks/decode.ts'
 import { withoutDeleted } from '../../../tsdb/compact/merge-chunks.ts'
@@ -40,8 +40,6 @@ import { assert } from '../../../../core/base/assert.ts'
 /** The size of the cache for a block that is opened only briefly. */
 export const temporaryCacheBytes = 1 << 20
 export const seriesPerStep = 64
-/** In the name of a block, in place of a log offset. It makes the block's samples win over all late samples. */
-const offsetBeforeLog = 0
 /** A block's generation is the modulus with which it was written, or this value if its shard has never split. */
 const unsplitGeneration = 1
 
