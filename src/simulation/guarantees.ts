@@ -7,7 +7,6 @@
 // `forMs`.
 import { operations, type SeriesColumns } from '../storage/shards/shared/operations.ts'
 import { messageOf } from '../core/base/errors.ts'
-import { printHistogram } from '../core/model/histogram-text.ts'
 import { labelValue } from '../core/model/labels.ts'
 import { isStale } from '../core/model/staleness.ts'
 import type { BulkClient } from './bulk-client.ts'
@@ -16,6 +15,7 @@ import { clockStepMsMax, laterKinds, maintenanceKinds, nodeNames, type Fault, ty
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 import type { Receiver } from './receiver.ts'
+import { findDifference } from './series-difference.ts'
 import { isAcked, type Violation, type Outage, type Workload } from './workload.ts'
 
 /** Samples younger than this are not checked, because they may not have reached all replicas yet. */
@@ -119,21 +119,19 @@ export async function judge(
 
   // All nodes must return the same samples. The checks after this one look at those of the last node that responds
   const endMs = world.clock.nowMs() - settledMs
-  const responses: string[] = []
+  let firstResponse: Readonly<{ name: string; series: readonly SeriesColumns[] }> | null = null
   let series: readonly SeriesColumns[] = []
   for (const node of nodes) {
     try {
       const request = node.storage.holders.requestAll(operations.samples, { ...allSamples, startMs: 0, endMs })
       series = (await world.run(request)).flat()
-      responses.push(printSeries(series))
+      firstResponse ??= { name: node.name, series }
+      const difference = findDifference(firstResponse.series, series, world.secondHiveSamples)
+      if (difference !== null) report(`${node.name} answers otherwise than ${firstResponse.name}: ${difference}`)
     } catch (thrown) {
       report(`${node.name} does not answer: ${messageOf(thrown)}`)
     }
   }
-  responses.forEach((response, i) => {
-    if (response !== responses[0])
-      report(`${nodes[i]!.name} answers otherwise than ${nodes[0]!.name}: ${firstDifference(responses[0]!, response)}`)
-  })
 
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
   judgeSeries(series, report)
@@ -570,48 +568,16 @@ async function judgeReplicas(
   report: Report,
 ): Promise<void> {
   for (const [shard, { ready }] of nodes[0]!.membership.table.rows.entries()) {
-    let firstReplica: string | null = null
+    let firstReplica: readonly SeriesColumns[] | null = null
     for (const { name, membership, storage } of nodes) {
       if (!ready.includes(membership.number)) continue
       const responses = await world.run(
         storage.workers.requestAbout([shard], operations.samples, { ...allSamples, startMs: 0, endMs }),
       )
-      const replica = printSeries(responses.flat())
+      const replica = responses.flat()
       firstReplica ??= replica
-      if (replica !== firstReplica)
-        report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(firstReplica, replica)}`)
+      const difference = findDifference(firstReplica, replica, world.secondHiveSamples)
+      if (difference !== null) report(`the copy of shard ${shard} on ${name} differs: ${difference}`)
     }
   }
-}
-
-/** A line for each series, such as `__name__,up 1000=1,2000=0`. */
-function printSeries(series: readonly SeriesColumns[]): string {
-  const lines = series.map((columns) => {
-    const samples = Array.from(columns.times, (timeMs, i) => `${timeMs}=${printValue(columns, i)}`)
-    return `${columns.labels.join()} ${samples.join()}`
-  })
-  return lines.sort().join('\n')
-}
-
-function printValue({ values, histograms }: SeriesColumns, i: number): string {
-  if (isStale(values[i]!)) return 'stale'
-  const histogram = histograms?.[i] ?? null
-  return histogram === null ? String(values[i]) : printHistogram(histogram)
-}
-
-/** Quotes two lists of printed series around the place where they first differ. */
-function firstDifference(textA: string, textB: string): string {
-  const linesA = textA.split('\n')
-  const linesB = textB.split('\n')
-  const lineIndex = linesA.findIndex((line, i) => line !== linesB[i])
-  const lineA = linesA[lineIndex] ?? ''
-  const lineB = linesB[lineIndex] ?? ''
-
-  const charactersBefore = 20
-  const excerptLength = 80
-  const column = lineA.split('').findIndex((letter, i) => letter !== lineB[i])
-  const start = Math.max(0, column - charactersBefore)
-  const excerpt = (line: string): string => line.slice(start, start + excerptLength)
-  const [labels] = lineA.split(' ')
-  return `${labels}: …${excerpt(lineA)} and …${excerpt(lineB)}`
 }

@@ -7,7 +7,7 @@
 // name. When the hives meet, that node is displaced: it exits, and joins the first hive at its next start.
 import { lostMs } from '../../actors/membership/timers.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
-import { startOver } from '../storage/data-directory/sealed-blocks.ts'
+import { sealedDirectory, startOver } from '../storage/data-directory/sealed-blocks.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
 import { simulatedNats, type SimulatedNats } from '../../cluster/simulated/nats.ts'
 import { scopeOf } from '../../protocols/bus/cluster-table.ts'
@@ -44,6 +44,7 @@ import {
 import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
 import { oldOffsets, oldSequences } from './old-counters.ts'
+import { readSampleValues, type SampleValues } from './series-difference.ts'
 import { smallWorld } from './small-storage.ts'
 import { idlePorts, unused } from './idle-ports.ts'
 import type { HiveWorldOptions, MachinePorts, NodeLinks } from './world-options.ts'
@@ -117,6 +118,8 @@ export class HiveWorld {
   pagerFailureRate = 0
   /** Wall time at which a node of a second hive last exited, to join the first hive; −Infinity if none has. */
   displacedMs = -Infinity
+  /** The samples that this node has brought. */
+  secondHiveSamples: SampleValues = new Map()
   /** The last version of the configuration whose rollout has begun. */
   newestVersion = 0
   /** The version of the configuration on each machine. A new machine gets the newest. */
@@ -522,7 +525,10 @@ export class HiveWorld {
     void member.fenced.then((fence) => {
       if (machine.isDead) return
       this.addToLog(`${name} exits: ${fence}`)
-      if (fence === 'displaced') this.displacedMs = this.clock.nowMs()
+      if (fence === 'displaced') {
+        this.displacedMs = this.clock.nowMs()
+        this.secondHiveSamples = readSampleValues(place.disk, `${sealedDirectory('/data')}/blocks`)
+      }
       place.isWanted = false
       this.#stop(place)
       this.startNode(name)

@@ -29,7 +29,7 @@ export type SealDependencies = Readonly<{
 
 /** Where the sealed blocks wait, after `startOver`, until the node has joined and opened them. */
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
-const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
+export const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
 
 /** Whether `seal` has finished and `startOver` has yet to follow. */
 export function isSealed(disk: Disk, dataDirectory: string): boolean {
