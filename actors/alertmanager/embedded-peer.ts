@@ -19,7 +19,7 @@ import { newName } from '../../cluster/gossip/peer.ts'
 import type { DurableAlerts } from '../../src/alerting/alertmanager/alerts/durable-alerts.ts'
 import type { RunningSends } from '../../src/alerting/alertmanager/notifying/running-sends.ts'
 import { confirmationMsMax } from '../../src/alerting/alertmanager/notifying/unconfirmed.ts'
-import { lonePeer, type Member, type Peer } from '../../src/alerting/alertmanager/shared-state.ts'
+import { lonePeer, type Member, type Peer, type Standing } from '../../src/alerting/alertmanager/shared-state.ts'
 import type { GossipedState } from '../../src/alerting/alertmanager/state-options.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
@@ -65,6 +65,10 @@ const settleMsMax = 15_000
  * needed only if all of the first peers fail.
  */
 const wholeTurns = 2
+const leavingReason = 'this node is no longer in service, so the members of its hive notify'
+const rejoiningReason = "this node was cut off, and first fetches the hive's silences"
+const minorityReason =
+  'this node reaches fewer than half of the members, and has --cluster.minority=wait or another secret'
 const absentNotice =
   'Some nodes lack --alertmanager.config.file: the alerts of their rule groups do not reach this Alertmanager.'
 const failingNotice =
@@ -132,7 +136,7 @@ export class EmbeddedPeer implements Peer {
     // rarely changes
     const hivePeer = hive === null ? null : new HivePeer(this.name, hive, [alerts, ...otherStates], clock)
     this.#hivePeer = hivePeer
-    const mayNotify = (): boolean => !this.isLeaving || sends.isSending || hivePeer!.isSending
+    const mayNotify = (): boolean => !this.#isLeaving || sends.isSending || hivePeer!.isSending
     hive?.membership.leavingNodes.attachAlertmanager(mayNotify)
 
     if (hivePeer !== null && gossip === lonePeer) {
@@ -169,9 +173,24 @@ export class EmbeddedPeer implements Peer {
     return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
   }
 
-  /** The time of the last start or freeze, while rules may still confirm the stored alerts; then undefined. */
-  get resumedMs(): number | undefined {
-    return this.#deps.clock.monotonicMs() < this.#confirmingUntilMs ? this.#resumedMs : undefined
+  standing(): Standing {
+    const { hive, clock } = this.#deps
+    const facts = {
+      isCutOff: hive?.rejoin?.isCutOff === true,
+      isRejoining: this.#isRejoining,
+      rejoinedMs: this.#lastHold?.startMs,
+      reconnectedMs: this.#hivePeer?.reconnectedMs ?? -Infinity,
+      hasAllNodes: this.#hivePeer === null || this.#hivePeer.addresses('down').length === 0,
+      waitsInMinority: hive?.membership.minority?.mayWait === true,
+      isLockedOut: hive?.membership.minority?.isLockedOut === true,
+      resumedMs: clock.monotonicMs() < this.#confirmingUntilMs ? this.#resumedMs : undefined,
+    }
+
+    // The hive might not learn the result of a request. Its members have the same alerts, and notify instead
+    if (this.#isLeaving || this.#isOutsideHive) return { kind: 'leave-to-others', reason: leavingReason, ...facts }
+    if (this.#isRejoining) return { kind: 'hold', reason: rejoiningReason, ...facts }
+    if (this.#isWaitingInMinority) return { kind: 'hold', reason: minorityReason, ...facts }
+    return { kind: 'ready', ...facts }
   }
 
   get #lastHold(): NotificationHold | null {
@@ -183,38 +202,27 @@ export class EmbeddedPeer implements Peer {
     return this.#lastHold !== this.#seenHold
   }
 
-  /** Whether this node is partitioned from the hive. */
-  get isCutOff(): boolean {
-    return this.#deps.hive?.rejoin?.isCutOff === true
-  }
-
-  get waitsInMinority(): boolean {
-    return this.#deps.hive?.membership.minority?.mayWait === true
-  }
-
-  get isWaitingInMinority(): boolean {
+  get #isWaitingInMinority(): boolean {
     return this.#deps.hive?.membership.minority?.isWaiting === true
   }
 
-  get isLockedOut(): boolean {
-    return this.#deps.hive?.membership.minority?.isLockedOut === true
+  /** Whether this node was drained, or another process has taken its place. The hive then ignores its state. */
+  get #isOutsideHive(): boolean {
+    return this.#hivePeer?.isMember === false
+  }
+
+  /** Whether this node's drain ends as soon as its running requests have ended. */
+  get #isLeaving(): boolean {
+    const membership = this.#deps.hive?.membership
+    return membership?.leavingNodes.has(membership.number) === true
   }
 
   get #mustNotNotify(): boolean {
-    return this.isOutsideHive || this.isWaitingInMinority
-  }
-
-  /** When the last partition ended, on the monotonic clock; undefined if there was none. */
-  get rejoinedMs(): number | undefined {
-    return this.#lastHold?.startMs
-  }
-
-  get reconnectedMs(): number | undefined {
-    return this.#hivePeer?.reconnectedMs
+    return this.#isOutsideHive || this.#isWaitingInMinority
   }
 
   /** Whether the hold after the last partition still lasts. */
-  get isRejoining(): boolean {
+  get #isRejoining(): boolean {
     return this.#lastHold !== this.#endedHold
   }
 
@@ -278,7 +286,7 @@ export class EmbeddedPeer implements Peer {
   /** Whether the hold after a partition must go on, because no node has sent its state yet. */
   #mustHoldAfterPartition(nowMs: number): boolean {
     const hold = this.#lastHold
-    if (hold === null || !this.isRejoining) return false
+    if (hold === null || !this.#isRejoining) return false
     if (nowMs - hold.startMs >= holdMsMax) return false
     const hive = this.#hivePeer!
     return hive.addresses('up').length === 0 && hive.addresses('down').length > 0
@@ -321,20 +329,6 @@ export class EmbeddedPeer implements Peer {
     logger.warn({ nodes: details.join() }, notice)
   }
 
-  /** Whether every other node of the hive gets the changes of this one. */
-  get hasAllNodes(): boolean {
-    return this.#hivePeer === null || this.#hivePeer.addresses('down').length === 0
-  }
-
-  get isOutsideHive(): boolean {
-    return this.#hivePeer?.isMember === false
-  }
-
-  get isLeaving(): boolean {
-    const membership = this.#deps.hive?.membership
-    return membership?.leavingNodes.has(membership.number) === true
-  }
-
   /** Whether all peers have the same alerts: only those in the hive exchange them, and gossip peers do not. */
   get sharesAlerts(): boolean {
     return this.#hivePeer !== null && this.members().length === this.#hivePeer.members().length
@@ -343,7 +337,7 @@ export class EmbeddedPeer implements Peer {
   status(): ReturnType<Peer['status']> {
     const status = this.#deps.gossip.status()
     if (this.#hivePeer === null) return status
-    const isSettling = this.#settling !== null || this.isRejoining || status === 'settling'
+    const isSettling = this.#settling !== null || this.#isRejoining || status === 'settling'
     return isSettling ? 'settling' : 'ready'
   }
 

@@ -83,7 +83,8 @@ it('waits only ten seconds for a request that hangs, while the others page witho
   broken[0] = 1
   await world.clock.advance(4_000)
   drain()
-  while (!world.node('a').alertmanager.alertmanager.peer.isLeaving) await world.clock.advance(100)
+  const { peer } = world.node('a').alertmanager.alertmanager
+  while (peer.standing().kind !== 'leave-to-others') await world.clock.advance(100)
   broken[1] = 1
   await world.clock.advance(5_000)
   expect([state(), pager.pages[1]]).toEqual(['draining', ['firing']])

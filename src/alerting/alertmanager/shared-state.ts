@@ -115,38 +115,55 @@ export interface Peer {
   position(): number
   /** How many peer timeouts this peer waits before it notifies. Default: its position. */
   turns?(): number
-  /**
-   * Whether this node was drained (its work was moved to other nodes) or fenced (another process has taken its place).
-   * It then sends no notifications, and its hive ignores its state.
-   */
-  readonly isOutsideHive?: boolean
-  /** Whether this node's drain ends as soon as its running requests have ended. It begins no others. */
-  readonly isLeaving?: boolean
   /** Whether all members have the same alerts. Default: that depends on the senders. */
   readonly sharesAlerts?: boolean
-  /** When the server started, or resumed after a freeze. Set only while its rules may still confirm stored alerts. */
-  readonly resumedMs?: number | undefined
-  /** Whether every other node of the hive gets the changes of this one. Default: true. */
-  readonly hasAllNodes?: boolean
-  /** Whether this node reaches no other node of its hive. */
-  readonly isCutOff?: boolean
-  /** Whether this node evaluates no rules while it is cut off, and so never has alerts that the others lack. */
-  readonly waitsInMinority?: boolean
-  /** Whether it reaches too few members now. It does not settle until that ends. */
-  readonly isWaitingInMinority?: boolean
-  /** Whether it waits because most members run with another secret. That lasts until an operator ends it. */
-  readonly isLockedOut?: boolean
-  /**
-   * Changes whenever this node returns to its hive after a partition. Notifications that were due before must then be
-   * decided again, once the peer has settled.
-   */
-  readonly rejoinedMs?: number | undefined
-  /** Whether the peer is settling after such a return. */
-  readonly isRejoining?: boolean
-  /** When this node last got state from a node that it had no contact with, on the monotonic clock. */
-  readonly reconnectedMs?: number | undefined
+  /** Only the peer of an embedded Alertmanager has one, so use `standingOf`. */
+  standing?(): Standing
   /** Announces to the other peers that this one leaves, and closes. */
   close(): Promise<void>
+}
+
+/**
+ * Whether a node may notify now, and what it knows about partitions. `reason` is shown to users.
+ * - `ready`: it notifies once it has settled. So does a node that is cut off.
+ * - `hold`: its flushes wait, after a partition or in a minority.
+ * - `leave-to-others`: it begins no request, because it is drained or another process has taken its place.
+ */
+export type Standing = Readonly<
+  ({ kind: 'ready' } | { kind: 'hold' | 'leave-to-others'; reason: string }) & {
+    /** Whether this node reaches no other node of its hive. */
+    isCutOff: boolean
+    /** Whether it has just returned from a partition, and is fetching the state of the others. */
+    isRejoining: boolean
+    /** Changes at each such return. Notifications that were due before must then be decided again. */
+    rejoinedMs: number | undefined
+    /** When it last got state from a node that it had no contact with, on the monotonic clock. */
+    reconnectedMs: number
+    /** Whether every other node gets its changes. */
+    hasAllNodes: boolean
+    /** Whether it evaluates no rules while it is cut off, and so never has alerts that the others lack. */
+    waitsInMinority: boolean
+    /** Whether most members run with another secret. That lasts until an operator ends it. */
+    isLockedOut: boolean
+    /** When the server started, or resumed after a freeze. Set only while its rules may still confirm stored alerts. */
+    resumedMs: number | undefined
+  }
+>
+
+const alwaysReady: Standing = {
+  kind: 'ready',
+  isCutOff: false,
+  isRejoining: false,
+  rejoinedMs: undefined,
+  reconnectedMs: -Infinity,
+  hasAllNodes: true,
+  waitsInMinority: false,
+  isLockedOut: false,
+  resumedMs: undefined,
+}
+
+export function standingOf(peer: Pick<Peer, 'standing'>): Standing {
+  return peer.standing?.() ?? alwaysReady
 }
 
 /** The peer of an Alertmanager without a cluster. */

@@ -163,7 +163,7 @@ export async function openAlertmanager(
 
   // Alerts that were resolved until this time are removed from memory. None are removed while a node is down, because
   // that node could bring back their older, firing versions
-  const sweepUntilMs = (): number => (embeddedPeer!.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity)
+  const sweepUntilMs = (): number => (embeddedPeer!.standing().hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity)
   const alertmanager: Alertmanager = new Alertmanager(options, {
     clock,
     random,

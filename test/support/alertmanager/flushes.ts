@@ -11,6 +11,7 @@ import { RunningSends } from '../../../src/alerting/alertmanager/notifying/runni
 import { UndeliveredAlerts } from '../../../src/alerting/alertmanager/notifying/undelivered.ts'
 import { AlertGroup } from '../../../src/alerting/alertmanager/routing/alert-group.ts'
 import { Route } from '../../../src/alerting/alertmanager/routing/route.ts'
+import { lonePeer, standingOf } from '../../../src/alerting/alertmanager/shared-state.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -68,7 +69,13 @@ export function flushRig({
     silences: openSilences(clock, { disk }),
     inhibitor: new Inhibitor(inhibitRules),
     sends: new RunningSends(clock, () => `peer ${position}`),
-    peer: { position: () => position, settled: Promise.resolve(), members: () => ['a', 'b', 'c'] },
+    peer: {
+      position: () => position,
+      settled: Promise.resolve(),
+      members: () => ['a', 'b', 'c'],
+      standing: () => ({ ...rig.standing }),
+    },
+    standing: { ...standingOf(lonePeer) },
     decisions: new Decisions(),
     registry: new MetricsRegistry(),
     responses: [],

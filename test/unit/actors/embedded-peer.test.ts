@@ -46,7 +46,12 @@ it('renews alerts until the rules run, and after a stall instead of ending them'
   suspend(world.clock, 3_001)
   await peer.settled
   expect(calls()).toEqual([1, 0])
-  expect([peer.name, peer.status(), peer.hasAllNodes, peer.sharesAlerts]).toEqual(['', lonePeer.status(), true, false])
+  expect([peer.name, peer.status(), peer.standing().hasAllNodes, peer.sharesAlerts]).toEqual([
+    '',
+    lonePeer.status(),
+    true,
+    false,
+  ])
 })
 
 it('without stored alerts, notifies only after the rules have had time to find them', async () => {
@@ -177,12 +182,12 @@ it.each([
   const world = memoryHive(0)
   const { peer } = start(world, 0)
   peer.rulesStarted(5_000)
-  expect(peer.resumedMs).toBe(world.clock.nowMs())
+  expect(peer.standing().resumedMs).toBe(world.clock.nowMs())
   await world.clock.advance(confirmationMsMax)
-  expect(peer.resumedMs).toBeUndefined()
+  expect(peer.standing().resumedMs).toBeUndefined()
   suspend(world.clock, stallMs)
   await peer.settled
-  expect(peer.resumedMs).toBe(awaits ? world.clock.nowMs() : undefined)
+  expect(peer.standing().resumedMs).toBe(awaits ? world.clock.nowMs() : undefined)
 })
 
 it.each([

@@ -50,24 +50,7 @@ export type PipelineDependencies = Readonly<{
   /** The notification log: what each receiver was last told. */
   log: NotificationLog
   /** This Alertmanager as a member of its cluster. */
-  peer: Pick<
-    Peer,
-    | 'position'
-    | 'turns'
-    | 'sharesAlerts'
-    | 'settled'
-    | 'members'
-    | 'resumedMs'
-    | 'hasAllNodes'
-    | 'isCutOff'
-    | 'waitsInMinority'
-    | 'isWaitingInMinority'
-    | 'rejoinedMs'
-    | 'isRejoining'
-    | 'reconnectedMs'
-    | 'isLeaving'
-    | 'isOutsideHive'
-  >
+  peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members' | 'standing'>
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
   /** The notifications that peers are still sending. Absent without peers. */
@@ -89,12 +72,6 @@ export type PipelineDependencies = Readonly<{
   /** The URL of this Alertmanager for users, without a slash at the end. */
   externalUrl: string
 }>
-
-/** What users are told about a notification that waits because this node has just returned from a partition. */
-export const rejoiningReason = "this node was cut off, and first fetches the hive's silences"
-
-export const minorityReason =
-  'this node reaches fewer than half of the members, and has --cluster.minority=wait or another secret'
 
 /** How long this peer leaves a notification to the peers before it. */
 export function turnMs({ peer, peerTimeoutMs }: PipelineDependencies): number {

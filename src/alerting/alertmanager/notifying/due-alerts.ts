@@ -5,32 +5,26 @@
 // do not have the alerts of a partitioned node. So if a flush overlaps a partition, the alerts that were due at its
 // start are treated as still firing, and only a silence can mute them. The next flush sends their resolution.
 //
-// A flush is one pass of a group through the pipeline, and a snapshot is the group's alerts at one moment. `isCutOff`
-// says that this node reaches no other node, and `isRejoining` that it has just returned and is fetching the hive's
-// state.
+// A flush is one pass of a group through the pipeline, and a snapshot is the group's alerts at one moment.
 import { momentOf } from '../../../core/model/moment.ts'
 import { isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
-import type { PipelineDependencies } from './dependencies.ts'
+import { standingOf, type Peer, type Standing } from '../shared-state.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 
 export class DueAlerts {
-  readonly #peer: PipelineDependencies['peer']
+  readonly #peer: Pick<Peer, 'standing'>
   readonly #group: AlertGroup
   /** The alerts that were firing and not muted, by the key of their identity. */
   readonly #firing: Map<string, Alert>
-  /** Whether this node was cut off or rejoining when the flush began. */
-  readonly #wasPartitioned: boolean
-  /** The peer's value when the flush began. It changes whenever the node returns from a partition. */
-  readonly #rejoinedMs: number | undefined
+  readonly #standingAtStart: Standing
 
-  constructor(group: AlertGroup, peer: PipelineDependencies['peer'], { notifiable, atMs }: GroupSnapshot) {
+  constructor(group: AlertGroup, peer: Pick<Peer, 'standing'>, { notifiable, atMs }: GroupSnapshot) {
     this.#peer = peer
     this.#group = group
     const firing = notifiable.filter((alert) => !isResolved(alert, atMs))
     this.#firing = new Map(firing.map((alert) => [alert.identity.key, alert]))
-    this.#wasPartitioned = peer.isCutOff === true || peer.isRejoining === true
-    this.#rejoinedMs = peer.rejoinedMs
+    this.#standingAtStart = standingOf(peer)
   }
 
   /** For alerts that turn out to have been paged already. */
@@ -41,10 +35,11 @@ export class DueAlerts {
   /** The due alerts, all as firing, by the key of their identity. Empty without a partition. */
   at(nowMs: number): ReadonlyMap<string, Alert> {
     const alerts = new Map<string, Alert>()
-    const peer = this.#peer
-    const hasRejoined = peer.rejoinedMs !== this.#rejoinedMs
-    const overlapsPartition = this.#wasPartitioned || peer.isCutOff === true || hasRejoined
-    if (!overlapsPartition || peer.waitsInMinority === true) return alerts
+    const atStart = this.#standingAtStart
+    const now = standingOf(this.#peer)
+    const hasRejoined = now.rejoinedMs !== atStart.rejoinedMs
+    const overlapsPartition = atStart.isCutOff || atStart.isRejoining || now.isCutOff || hasRejoined
+    if (!overlapsPartition || now.waitsInMinority) return alerts
 
     // An alert that has resolved meanwhile gets an end in the future, so that it counts as firing
     const endsAt = momentOf(nowMs + this.#group.route.groupIntervalMs)

@@ -33,13 +33,13 @@ import type {
   SendResult,
 } from '../notification.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
-import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
+import { standingOf, type LoggedNotification, type NotifiedReceiver } from '../shared-state.ts'
 import { decide, hashesOf, notifiedHashes, type Decision, type Outcome, type Unsure } from './decide.ts'
 import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
-import { rejoiningReason, turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
+import { turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
 import { printReceiver, sendKey, stateKey } from './integration-keys.ts'
 import { IntegrationLog, lacksDigest, nameOf } from './integration-log.ts'
 import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.ts'
@@ -63,7 +63,6 @@ type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
 const unconfirmedReason = 'not repeated, because no sender or rule confirms that the alerts still fire'
-const leavingReason = 'this node is no longer in service, so the members of its hive notify'
 const redirectedReason = 'the receiver has redirected this notification, so it is tried less often'
 const failedMessage = 'Notify for alerts failed'
 
@@ -97,9 +96,7 @@ type Round = {
   /** Whether `snapshot` has alerts as firing that have ended (undelivered.ts). */
   hasEndedAlerts: boolean
   attempts: number
-  /**
-   * The value of `peer.rejoinedMs` for which `snapshot` was taken. It changes when the node returns from a partition.
-   */
+  /** The standing's value when `snapshot` was taken. It changes when the node returns from a partition. */
   rejoinedMs: number | undefined
   /** Average wait before the next attempt. */
   retryMs: number
@@ -180,7 +177,7 @@ export class IntegrationNotifier {
       startedMs: null,
       peersUntilMs: first.monotonicMs + this.#peersWaitMsMax(receiver),
       attempts: 0,
-      rejoinedMs: peer.rejoinedMs,
+      rejoinedMs: standingOf(peer).rejoinedMs,
       retryMs: firstRetryMs,
       problem: tooLate,
     }
@@ -217,9 +214,9 @@ export class IntegrationNotifier {
           return outcome
         }
 
-        // The hive might not learn the result of a request. Its members have the same alerts, and notify instead
-        if (peer.isLeaving === true || peer.isOutsideHive === true) {
-          this.#noteDecision(round, 'held', leavingReason)
+        const standing = standingOf(peer)
+        if (standing.kind === 'leave-to-others') {
+          this.#noteDecision(round, 'held', standing.reason)
           return 'failed'
         }
 
@@ -402,15 +399,16 @@ export class IntegrationNotifier {
 
   /** Whether the round's snapshot may be from a time in which this node was cut off from its hive. */
   #hasRejoined(round: Round): boolean {
-    const { peer } = this.#deps
-    return peer.isRejoining === true || peer.rejoinedMs !== round.rejoinedMs
+    const { isRejoining, rejoinedMs } = standingOf(this.#deps.peer)
+    return isRejoining || rejoinedMs !== round.rejoinedMs
   }
 
   /** Waits until this node has the hive's alerts and silences, and leaves time for another attempt. */
   async #waitForHive(round: Round): Promise<void> {
     const { clock, peer } = this.#deps
-    round.rejoinedMs = peer.rejoinedMs
-    if (peer.isRejoining === true) this.#noteDecision(round, 'held', rejoiningReason)
+    const standing = standingOf(peer)
+    round.rejoinedMs = standing.rejoinedMs
+    if (standing.kind !== 'ready' && standing.isRejoining) this.#noteDecision(round, 'held', standing.reason)
     await this.#ending.waitUnlessStopped(peer.settled)
     round.endMs = Math.max(round.endMs, clock.monotonicMs() + flushMsMin)
   }
@@ -577,7 +575,7 @@ export class IntegrationNotifier {
     this.#possiblyDelivered.delete(key)
     this.#deps.undelivered.forget(group, receiver)
     // On either side of a partition, the other side's log entry may later replace this one
-    if (snapshot.hasUnsharedAlerts || peer.hasAllNodes === false)
+    if (snapshot.hasUnsharedAlerts || !standingOf(peer).hasAllNodes)
       this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
     else this.#unshared.delete(key)
 

@@ -19,11 +19,12 @@ import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../event
 import type { Receiver } from '../notification.ts'
 import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
+import { standingOf } from '../shared-state.ts'
 import { disputedAlerts, disputeMsMax } from './disputed.ts'
 import { DueAlerts } from './due-alerts.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
-import { minorityReason, rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
+import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, openHashes } from './reason.ts'
 import { awaitedAlerts } from './unconfirmed.ts'
 import { IntegrationLog } from './integration-log.ts'
@@ -129,14 +130,9 @@ export class Pipeline {
 
     // During a partition, `due` holds the alerts that were about to be sent. They count as firing for the whole flush,
     // because the other peers may never see them.
-    let due: DueAlerts | undefined
-    // The node has just returned from a partition, and waits until it has fetched the hive's silences
-    if (peer.isRejoining === true) {
-      due = this.#dueAlerts(group)
-      this.#noteHeld(group, rejoiningReason)
-    } else if (peer.isWaitingInMinority === true) {
-      this.#noteHeld(group, minorityReason)
-    }
+    const standing = standingOf(peer)
+    let due = standing.isRejoining ? this.#dueAlerts(group) : undefined
+    if (standing.kind === 'hold') this.#noteHeld(group, standing.reason)
     await this.#ending.waitUnlessStopped(peer.settled)
     if (this.#ending.isStopping) return
     this.chooseKey(group)
@@ -154,7 +150,7 @@ export class Pipeline {
       if (this.#ending.isStopping) return
     }
 
-    if (peer.isCutOff === true) due ??= this.#dueAlerts(group)
+    if (standingOf(peer).isCutOff) due ??= this.#dueAlerts(group)
     const first = this.#takeSnapshot(group, due)
     // A partition may also begin during the flush
     due ??= new DueAlerts(group, peer, first)
@@ -246,7 +242,7 @@ export class Pipeline {
    */
   #awaitsAgreement(group: AlertGroup, endMs: number, due: DueAlerts | undefined): boolean {
     const { clock, decisions, peer } = this.#deps
-    const { reconnectedMs = -Infinity } = peer
+    const { reconnectedMs } = standingOf(peer)
     if (clock.monotonicMs() >= Math.min(endMs, reconnectedMs + disputeMsMax)) return false
 
     const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
@@ -271,7 +267,7 @@ export class Pipeline {
    */
   #awaitsRules(group: AlertGroup): boolean {
     const { clock, decisions, peer } = this.#deps
-    const { resumedMs } = peer
+    const { resumedMs } = standingOf(peer)
     // `resumedMs` is the end of the downtime, and is set only while rules may still confirm alerts
     if (resumedMs === undefined) return false
 

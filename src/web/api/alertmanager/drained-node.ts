@@ -1,15 +1,17 @@
 // The Alertmanager of a drained node refuses alerts and silences, because nothing that it stores reaches its hive. So
 // does that of a node which is locked out by another secret. Clients treat status 503 as a reason to retry, or to use
 // another Alertmanager.
+import { standingOf } from '../../../alerting/alertmanager/shared-state.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 
 /** Throws UNAVAILABLE on a drained or locked-out node. */
 export function requireMember({ peer }: AlertmanagerBackend): void {
-  if (peer.isOutsideHive === true || peer.isLeaving === true)
+  const { kind, isLockedOut } = standingOf(peer)
+  if (kind === 'leave-to-others')
     throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Alertmanager of a member of the hive')
-  if (peer.isLockedOut === true)
+  if (isLockedOut)
     throw new PromhiveError(
       'UNAVAILABLE',
       'most nodes of the hive have another secret: use the Alertmanager of one of them',

@@ -59,7 +59,7 @@ it('a node that is restored while it runs has the alerts of the others, and none
     nodes[0].state = state
     table.revision++
     await pagesWithin(2)
-    expect(nodes[0].alertmanager.peer.isOutsideHive).toBe(state === 'left')
+    expect(nodes[0].alertmanager.peer.standing().kind === 'leave-to-others').toBe(state === 'left')
     if (state === 'left') post(nodes[0], 3_600, 'Stray')
     expect(await pagesWithin(100)).toEqual([])
   }

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
 import { schedulesPath } from '../../../../protocols/http/schedules.ts'
-import { lonePeer } from '../../../../src/alerting/alertmanager/shared-state.ts'
+import { lonePeer, standingOf } from '../../../../src/alerting/alertmanager/shared-state.ts'
 import { startAlertmanager } from '../../../support/alertmanager/alertmanager.ts'
 
 const silence = {
@@ -13,11 +13,10 @@ const silence = {
 }
 
 it.each([
-  ['drained', 'isOutsideHive', 'was drained'],
-  ['leaving', 'isLeaving', 'was drained'],
-  ['locked out', 'isLockedOut', 'another secret'],
-])('while a node is %s, it refuses alerts and changes of silences, and is not ready', async (_, state, why) => {
-  const peer = { ...lonePeer, [state]: true }
+  ['drained', { kind: 'leave-to-others' }, 'was drained'],
+  ['locked out', { kind: 'hold', isLockedOut: true }, 'another secret'],
+])('while a node is %s, it refuses alerts and changes of silences, and is not ready', async (_, standing, why) => {
+  const peer = { ...lonePeer, standing: () => ({ ...standingOf(lonePeer), ...standing }) }
   const rig = await startAlertmanager('{ route: { receiver: a }, receivers: [{ name: a }] }', {}, '', { peer })
   onTestFinished(() => rig.close())
   const ordinary = [
@@ -37,6 +36,6 @@ it.each([
     expect(await rig.ask('GET', path)).toMatchObject({ status: 200, body: [] })
   expect((await rig.ask('GET', '/-/healthy')).status).toBe(200)
 
-  peer[state] = false
+  peer.standing = () => standingOf(lonePeer)
   for (const request of ordinary) expect((await rig.ask(...request)).status).toBe(200)
 })

@@ -15,12 +15,13 @@ const sentBy = (rig) => rig.sent.map((line) => line.split(' ')[1])
 /** A node that is cut off. Its first attempt fails after two minutes. */
 function cutOff(options = {}) {
   const rig = flushRig({ inhibitRules, ...options })
-  Object.assign(rig.peer, { isCutOff: true, sharesAlerts: true })
+  rig.peer.sharesAlerts = true
+  rig.standing.isCutOff = true
   rig.responses.push({ ...busy, afterMs: 120_000 })
   return rig
 }
 
-const rejoin = (rig) => Object.assign(rig.peer, { isCutOff: false, rejoinedMs: rig.clock.monotonicMs() })
+const rejoin = (rig) => Object.assign(rig.standing, { isCutOff: false, rejoinedMs: rig.clock.monotonicMs() })
 
 /** Another node, whose log entries and leases reach `rig`. */
 function otherNode(rig) {
@@ -82,9 +83,10 @@ it('pages an event although another node notifies of its group at the same time'
 
 it('pages an event although an earlier peer notifies of its group after the hold', async () => {
   const rig = flushRig({ position: 1 })
-  Object.assign(rig.peer, { isRejoining: true, sharesAlerts: true, settled: rig.clock.sleep(5_000) })
+  rig.standing.isRejoining = true
+  Object.assign(rig.peer, { sharesAlerts: true, settled: rig.clock.sleep(5_000) })
   await rig.flush('+a+b', 6_000)
-  rig.peer.isRejoining = false
+  rig.standing.isRejoining = false
   rig.put('-a')
   await otherNode(rig).flush('-a+b', 30_000)
   expect(sentBy(rig)).toEqual(['+a+b'])
@@ -101,9 +103,10 @@ it('pages an event although the log still lists its previous, acknowledged incid
   const refired = { ...alert, startsAt: momentOf(clock.nowMs()) }
   group.add(refired)
 
-  Object.assign(rig.peer, { isRejoining: true, sharesAlerts: true, settled: clock.sleep(5_000) })
+  rig.standing.isRejoining = true
+  Object.assign(rig.peer, { sharesAlerts: true, settled: clock.sleep(5_000) })
   await rig.flush('', 6_000)
-  rig.peer.isRejoining = false
+  rig.standing.isRejoining = false
   group.add({ ...refired, endsAt: momentOf(clock.nowMs()) })
   await clock.advance(30_000)
   expect(sentBy(rig)).toEqual(['+a'])
@@ -125,10 +128,11 @@ it.each([
 
 it('resolves a page of the majority whose log entry a returning node has replaced', async () => {
   const rig = flushRig()
-  Object.assign(rig.peer, { hasAllNodes: false, sharesAlerts: true })
+  rig.peer.sharesAlerts = true
+  rig.standing.hasAllNodes = false
   await rig.flush('+b', 1_000)
   await otherNode(rig).flush('+a', 1_000)
-  rig.peer.hasAllNodes = true
+  rig.standing.hasAllNodes = true
   await rig.flush('+a-b', 1_000)
   await rig.flush('', 1_000)
   expect(sentBy(rig)).toEqual(['+b', '+a-b'])
