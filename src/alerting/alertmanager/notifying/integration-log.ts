@@ -1,4 +1,4 @@
-// The notification log as the integrations of a configuration see it.
+// The notification log as one integration sees it.
 //
 // The log has one entry for each group and position in a receiver, such as `team/webhook[0]`. When an integration is
 // replaced or renumbered, that entry is about another destination. So each entry also has the digest of its
@@ -12,9 +12,9 @@
 // Entries stay at their positions, where Alertmanager and older nodes look for them. Before one is overwritten for
 // another destination, it is copied to a name that contains its digest.
 import type { Receiver } from '../notification.ts'
-import type { AlertGroup } from '../routing/alert-group.ts'
 import type { LoggedNotification, Notification, NotificationLog, NotifiedReceiver } from '../shared-state.ts'
 import type { DeliveryLog } from './delivery-log.ts'
+import type { PipelineDependencies } from './dependencies.ts'
 
 /** An entry without its key. */
 export type LogContent = Omit<Notification, 'groupKey' | 'receiver'>
@@ -24,15 +24,21 @@ const digestKey = 'promhiveDestination'
 export class IntegrationLog {
   readonly #log: NotificationLog
   readonly #deliveries: Pick<DeliveryLog, 'hasReplaced'>
+  readonly #receiver: Receiver
+  /** The position of the integration. */
+  readonly #name: NotifiedReceiver
 
-  constructor(log: NotificationLog, deliveries: Pick<DeliveryLog, 'hasReplaced'>) {
+  constructor({ log, deliveries }: PipelineDependencies, receiver: Receiver, name: NotifiedReceiver) {
     this.#log = log
     this.#deliveries = deliveries
+    this.#receiver = receiver
+    this.#name = name
   }
 
   /** The last notification of the group to the integration's destination. */
-  lookUp(group: AlertGroup, receiver: Receiver, groupKey = group.key): LoggedNotification | null {
-    const name = nameOf(group, receiver)
+  lookUp(groupKey: string): LoggedNotification | null {
+    const name = this.#name
+    const receiver = this.#receiver
     const atPosition = this.#log.lookUp(groupKey, name)
     const { destination } = receiver
     const digest = digestOf(atPosition)
@@ -50,27 +56,23 @@ export class IntegrationLog {
   }
 
   /** Like `NotificationLog.record`. */
-  record(group: AlertGroup, receiver: Receiver, content: LogContent, keepMs: number): Promise<void> {
-    const name = nameOf(group, receiver)
-    const digest = digestOf(this.#log.lookUp(group.key, name))
-    if (digest !== undefined && digest !== receiver.destination) this.#log.copy(group.key, name, copyName(name, digest))
-    return this.#log.record(withDigest({ ...content, groupKey: group.key, receiver: name }, receiver), keepMs)
+  record(groupKey: string, content: LogContent, keepMs: number): Promise<void> {
+    const name = this.#name
+    const receiver = this.#receiver
+    const digest = digestOf(this.#log.lookUp(groupKey, name))
+    if (digest !== undefined && digest !== receiver.destination) this.#log.copy(groupKey, name, copyName(name, digest))
+    return this.#log.record(withDigest({ ...content, groupKey, receiver: name }, receiver), keepMs)
   }
 
   /** Changes an entry from `lookUp` where it is. One that has no digest gets that of the integration. */
-  amend(receiver: Receiver, entry: Notification, keepMs: number): Promise<void> {
-    return this.#log.amend(lacksDigest(entry, receiver) ? withDigest(entry, receiver) : entry, keepMs)
+  amend(entry: Notification, keepMs: number): Promise<void> {
+    return this.#log.amend(lacksDigest(entry, this.#receiver) ? withDigest(entry, this.#receiver) : entry, keepMs)
   }
 }
 
 /** Whether the entry is from Alertmanager or an older release, so that a new destination would inherit it. */
 export function lacksDigest(entry: Notification, { destination }: Receiver): boolean {
   return destination !== undefined && digestOf(entry) === undefined
-}
-
-/** The position of an integration of the group's receiver. */
-export function nameOf({ route }: AlertGroup, { integration, index }: Receiver): NotifiedReceiver {
-  return { groupName: route.receiver, integration, index }
 }
 
 function copyName({ groupName, integration }: NotifiedReceiver, digest: string): NotifiedReceiver {

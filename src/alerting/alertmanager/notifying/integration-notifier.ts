@@ -6,8 +6,7 @@
 //     └─────────────────── wait, longer each time ───────────────────────┘
 //
 // Terms:
-// - integration: one destination of a configured receiver, such as `slack[0]`. In the code, it is the `Receiver`, and
-//   `name.groupName` is the name of the configured receiver.
+// - destination: one integration of a configured receiver, such as `slack[0]`. Its `Receiver` makes the requests.
 // - flush: one pass of a group through the pipeline. A round is the attempts of one flush for one integration.
 // - outcome of a round: `settled` if the receiver is up to date, `earlier` if only as of the first snapshot, or
 //   `failed`. After `failed`, the pipeline keeps the group's resolved alerts for the next flush.
@@ -34,18 +33,16 @@ import type {
 } from '../notification.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { standingOf, type LoggedNotification, type NotifiedReceiver } from '../shared-state.ts'
-import { decide, hashesOf, notifiedHashes, type Decision, type Outcome, type Unsure } from './decide.ts'
+import { decide, hashesOf, notifiedHashes, type Decision, type Outcome } from './decide.ts'
 import { afterFallback, type DecisionKind } from './decisions.ts'
+import type { Destination } from './destination.ts'
 import type { Ending } from './ending.ts'
-import { Gate } from './gate.ts'
+import type { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
-import { printReceiver, sendKey, stateKey } from './integration-keys.ts'
-import { IntegrationLog, lacksDigest, nameOf } from './integration-log.ts'
+import { lacksDigest } from './integration-log.ts'
 import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
-import { RedirectBackoff } from './redirect-backoff.ts'
-import { RequestTimes } from './request-times.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
@@ -82,6 +79,7 @@ export type RouteLabels = (group: AlertGroup, alerts: readonly NotifiedAlert[]) 
 /** The attempts of one flush to notify a receiver. */
 type Round = {
   readonly group: AlertGroup
+  readonly destination: Destination
   readonly receiver: Receiver
   readonly name: NotifiedReceiver
   readonly gate: Gate
@@ -106,47 +104,13 @@ type Round = {
 
 export class IntegrationNotifier {
   readonly #deps: PipelineDependencies
-  readonly #log: IntegrationLog
   readonly #routeLabels: RouteLabels
   readonly #ending: Ending
-  readonly #gates = new Map<Receiver, Gate>()
-  readonly #requestTimes: RequestTimes
-  readonly #redirects = new RedirectBackoff()
-  /**
-   * Alerts that a failed attempt may have delivered, by `stateKey`. Shared with the notifiers of earlier
-   * configurations, whose last requests may still be running.
-   */
-  readonly #possiblyDelivered: Map<string, Unsure>
-  /**
-   * By `stateKey`: the firing alerts of the last notification, if other peers may have lacked them because of a
-   * partition. Also shared with the notifiers of earlier configurations.
-   */
-  readonly #unshared: Map<string, ReadonlySet<bigint>>
 
-  constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
+  constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending) {
     this.#deps = deps
-    this.#log = new IntegrationLog(deps.log, deps.deliveries)
     this.#routeLabels = routeLabels
     this.#ending = ending
-    this.#requestTimes = new RequestTimes(deps.retryForMs ?? 0)
-    this.#possiblyDelivered = previous === undefined ? new Map<string, Unsure>() : previous.#possiblyDelivered
-    this.#unshared = previous === undefined ? new Map<string, ReadonlySet<bigint>>() : previous.#unshared
-  }
-
-  /** Releases the state of a group that has become empty. */
-  forget(group: AlertGroup, receiver: Receiver): void {
-    const key = stateKey(group, receiver)
-    this.#possiblyDelivered.delete(key)
-    this.#unshared.delete(key)
-    this.#deps.undelivered.forget(group, receiver)
-    this.#redirects.forget(receiver, group.key)
-  }
-
-  /** The hashes of the alerts that a receiver may have been paged for, and whose resolution it therefore needs. */
-  pagedHashes(group: AlertGroup, receiver: Receiver): ReadonlySet<bigint> {
-    const key = stateKey(group, receiver)
-    const notified = notifiedHashes(this.#log.lookUp(group, receiver), this.#possiblyDelivered.get(key))
-    return new Set([...notified, ...(this.#unshared.get(key) ?? [])])
   }
 
   /**
@@ -157,17 +121,17 @@ export class IntegrationNotifier {
    */
   async notify(
     group: AlertGroup,
-    receiver: Receiver,
+    destination: Destination,
     first: GroupSnapshot,
     second: GroupSnapshot,
     snapshotAgain: () => GroupSnapshot,
   ): Promise<Outcome> {
     const { clock, metrics, peer } = this.#deps
-    const name = nameOf(group, receiver)
-    const gate = this.#gateOf(receiver)
+    const { receiver, name, gate } = destination
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
     const round: Round = {
       group,
+      destination,
       receiver,
       name,
       gate,
@@ -175,7 +139,7 @@ export class IntegrationNotifier {
       snapshot: second,
       hasEndedAlerts: false,
       startedMs: null,
-      peersUntilMs: first.monotonicMs + this.#peersWaitMsMax(receiver),
+      peersUntilMs: first.monotonicMs + this.#peersWaitMsMax(destination),
       attempts: 0,
       rejoinedMs: standingOf(peer).rejoinedMs,
       retryMs: firstRetryMs,
@@ -221,7 +185,7 @@ export class IntegrationNotifier {
         }
 
         const { attempts, snapshot } = round
-        if (this.#redirects.isWaiting(receiver, group.key, snapshot)) {
+        if (destination.redirects.isWaiting(group.key, snapshot)) {
           this.#noteDecision(round, 'held', redirectedReason)
           return 'failed'
         }
@@ -297,28 +261,22 @@ export class IntegrationNotifier {
     latest: GroupSnapshot,
     hasWaitedForTurn: boolean,
   ): Readonly<{ decision: Decision; entry: LoggedNotification | null }> {
-    const { log, peer, undelivered } = this.#deps
-    const { group, receiver, attempts } = round
-    const entry = this.#log.lookUp(group, receiver)
+    const { log, peer } = this.#deps
+    const { group, destination, receiver, attempts } = round
+    const entry = destination.log.lookUp(group.key)
     if (entry !== null) this.#noteLoggedDelivery(receiver, entry)
-    const key = stateKey(group, receiver)
-    const unsure = this.#possiblyDelivered.get(key)
+    const unsure = destination.unsure(group)
     const believedFiring = notifiedHashes(entry, unsure)
-    // A receiver that redirects may have accepted the page, and would get it again for days after the alert has ended.
-    // It gets the resolution instead, which also tells it what it may have missed.
-    const getsOnlyResolution = receiver.sendResolved && this.#redirects.has(receiver, group.key)
-    const withUndelivered = (snapshot: GroupSnapshot): GroupSnapshot =>
-      getsOnlyResolution ? snapshot : undelivered.asFiring(group, snapshot, { receiver, entry })
-    const due = withUndelivered(latest)
+    const due = destination.withUndelivered(group, latest, entry)
     round.hasEndedAlerts = due !== latest
     round.snapshot = forReceiver(due, believedFiring)
 
     const decision = decide({
-      first: forReceiver(withUndelivered(first), believedFiring),
+      first: forReceiver(destination.withUndelivered(group, first, entry), believedFiring),
       snapshot: round.snapshot,
       entry,
       unsure,
-      unshared: this.#unshared.get(key),
+      unshared: destination.unshared(group),
       attempts,
       staysOpen: round.snapshot.acknowledged.length > 0,
       sendResolved: receiver.sendResolved,
@@ -342,15 +300,14 @@ export class IntegrationNotifier {
 
   /** Handles a decision to send nothing, and returns the outcome of the round. */
   #endWithoutSending(round: Round, decision: Extract<Decision, { kind: 'hold' | 'end' }>): Outcome {
-    const { group, receiver, gate, snapshot } = round
+    const { group, destination, gate, snapshot } = round
     if (decision.kind === 'hold') {
       this.#noteDecision(round, 'held', unconfirmedReason)
       return 'settled'
     }
 
     // A followed alert that a failed attempt may have delivered still needs its resolution, so its record is then kept
-    if (decision.outcome === 'settled' && snapshot.followed.length === 0)
-      this.#possiblyDelivered.delete(stateKey(group, receiver))
+    if (decision.outcome === 'settled' && snapshot.followed.length === 0) destination.forgetUnsure(group)
 
     // Another peer has just notified (`byOther`) this rate-limited receiver, and is sending as fast as allowed. This
     // peer pauses for a turn, because the receiver would sometimes get duplicates if both sent.
@@ -363,18 +320,18 @@ export class IntegrationNotifier {
    * How long after the start of a flush this peer sends although another one's request is still running: when
    * Alertmanager would, unless the receiver is known to be slower. The first peer waits as long as the second.
    */
-  #peersWaitMsMax(receiver: Receiver): number {
+  #peersWaitMsMax({ requestTimes }: Destination): number {
     const { peer, peerTimeoutMs } = this.#deps
-    return Math.max(1, peer.position()) * Math.max(peerTimeoutMs, this.#requestTimes.expectedMs(receiver))
+    return Math.max(1, peer.position()) * Math.max(peerTimeoutMs, requestTimes.expectedMs)
   }
 
   /**
    * The time until no other peer is sending this notification any more, plus `extraMs`, but at most until
    * `peersUntilMs`. Not positive if that has passed.
    */
-  #untilPeersEndMs({ group, name, peersUntilMs }: Round, extraMs = 0): number {
+  #untilPeersEndMs({ group, destination, peersUntilMs }: Round, extraMs = 0): number {
     const { clock, sends } = this.#deps
-    const leaseEndsMs = sends?.leasesOf(sendKey(group, name)).values() ?? []
+    const leaseEndsMs = sends?.leasesOf(sendKey(group, destination)).values() ?? []
     const lastEndMs = [...leaseEndsMs].reduce((latestMs, endMs) => Math.max(latestMs, endMs), -Infinity)
     return Math.min(lastEndMs + extraMs, peersUntilMs) - clock.monotonicMs()
   }
@@ -416,29 +373,29 @@ export class IntegrationNotifier {
   /** Sends a notification through the gate of its receiver, and closes the gate if the receiver asks for a pause. */
   async #attempt(round: Round, notification: Notification): Promise<SendResult> {
     const { clock, metrics, sends, peerTimeoutMs } = this.#deps
-    const { group, receiver, name, gate, snapshot, endMs } = round
+    const { group, destination, receiver, name, gate, snapshot, endMs } = round
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
 
     // The delivery log tells users whether an integration is failing
     const delivery = this.#deps.deliveries.begin(receiver)
-    const allowedMs = this.#requestTimes.allowedMs(receiver, notification.repeatIntervalMs)
+    const allowedMs = destination.requestTimes.allowedMs(notification.repeatIntervalMs)
     const request = this.#send(receiver, notification, Math.max(endMs, round.startedMs + allowedMs))
     // After a whole turn of failed attempts, this peer takes no more leases, so that the next peer can try
     const takesLease = startedMs - round.startedMs < peerTimeoutMs
     // `sends` is absent without peers
-    const result = await (sends?.track(sendKey(group, name), request, takesLease) ?? request)
+    const result = await (sends?.track(sendKey(group, destination), request, takesLease) ?? request)
     round.attempts++
 
     if (result.kind === 'sent') delivery.succeeded()
     else if (!this.#wasInterrupted(round, result)) delivery.failed(result.message)
     const durationMs = clock.monotonicMs() - startedMs
-    this.#requestTimes.note(receiver, result, durationMs)
-    if (result.kind === 'sent') this.#redirects.delivered(receiver)
+    destination.requestTimes.note(result, durationMs)
+    if (result.kind === 'sent') destination.redirects.delivered()
     else if (result.isRedirected === true) {
       const isFiring = [...group.alerts()].some((alert) => !isResolved(alert, snapshot.atMs))
-      this.#redirects.add(receiver, group.key, snapshot, notification.repeatIntervalMs, isFiring)
+      destination.redirects.add(group.key, snapshot, notification.repeatIntervalMs, isFiring)
     }
     metrics.requested(receiver, name.groupName, durationMs / 1000, result.kind === 'failed')
 
@@ -455,14 +412,14 @@ export class IntegrationNotifier {
   /** Waits before the next attempt if there is time for one. */
   async #afterFailure(round: Round, result: FailedResult): Promise<Outcome | 'again'> {
     const { clock, random, logger } = this.#deps
-    const { group, receiver, name, endMs, attempts, retryMs } = round
+    const { group, destination, receiver, endMs, attempts, retryMs } = round
     this.#noteFailure(round, result.message)
-    if (result.unsure === true && receiver.sendResolved) this.#markUnsure(round)
+    if (result.unsure === true && receiver.sendResolved) destination.noteUnsure(group, round.snapshot)
 
     const isSameError = result.message === round.problem.message
     round.problem = result
     // An ended alert that the receiver refuses must not keep the group's later pages from it
-    if (result.isContent === true && !result.retry) this.#deps.undelivered.forget(group, receiver)
+    if (result.isContent === true && !result.retry) destination.forgetUndelivered(group)
     if (!result.retry) return this.#giveUp(round, `${failedMessage}: another attempt would not help`)
 
     // if the receiver has asked for a pause, the gate delays all groups instead
@@ -473,7 +430,7 @@ export class IntegrationNotifier {
     if (nextAttemptMs + attemptMsMin >= endMs) return this.#giveUp(round, failedMessage)
 
     if (!isSameError) {
-      const logFields = { receiver: printReceiver(name), aggrGroup: group.key, attempts, err: result.message }
+      const logFields = { receiver: destination.printedName, aggrGroup: group.key, attempts, err: result.message }
       logger.warn({ ...logFields, reason: result.reason }, 'Notify attempt failed, will retry later')
     }
     if (isLimited) return 'again'
@@ -483,12 +440,12 @@ export class IntegrationNotifier {
     return this.#ending.isStopping ? this.#giveUp(round, failedMessage) : 'again'
   }
 
-  #giveUp({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
+  #giveUp({ destination, receiver, name, group, attempts, problem }: Round, why: string): Outcome {
     const { deliveries, metrics, logger } = this.#deps
     if (!this.#ending.isStopping) deliveries.gaveUp(receiver)
     metrics.failed(receiver, name.groupName, this.#ending.isStopping ? 'contextCanceled' : problem.reason)
     const { message: err, reason } = problem
-    logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err, reason }, why)
+    logger.error({ receiver: destination.printedName, aggrGroup: group.key, attempts, err, reason }, why)
     return 'failed'
   }
 
@@ -521,10 +478,10 @@ export class IntegrationNotifier {
   }
 
   /** Records why alerts were or were not sent, so that users can look it up. */
-  #noteDecision({ group, name, snapshot }: Round, kind: DecisionKind, why: string): void {
+  #noteDecision({ group, destination, snapshot }: Round, kind: DecisionKind, why: string): void {
     const { clock, decisions } = this.#deps
     const alerts = snapshot.notifiable.map(({ identity }) => identity)
-    decisions.note(group.key, kind, clock.nowMs(), alerts, why, printReceiver(name))
+    decisions.note(group.key, kind, clock.nowMs(), alerts, why, destination.printedName)
   }
 
   /**
@@ -533,7 +490,7 @@ export class IntegrationNotifier {
    * would be notified as new, or their resolution would be lost. Also adds the digest to an entry that lacks it.
    */
   async #extendLogEntry(
-    { group: { route }, receiver, snapshot }: Round,
+    { group: { route }, destination, receiver, snapshot }: Round,
     entry: LoggedNotification | null,
   ): Promise<void> {
     const { clock, log } = this.#deps
@@ -543,10 +500,10 @@ export class IntegrationNotifier {
     const marginMs = snapshot.followed.length > 0 ? log.retentionMs : 0
     const remainingMs = entry.expiresAtMs - clock.nowMs()
     if (remainingMs >= nextFlushMsMax(route) + marginMs && !lacksDigest(entry, receiver)) return
-    await this.#log.amend(receiver, entry, logKeepMs(route, log.retentionMs) + marginMs)
+    await destination.log.amend(entry, logKeepMs(route, log.retentionMs) + marginMs)
   }
 
-  #recordInLog({ group, receiver, snapshot }: Round, data: ReceiverData): Promise<void> {
+  #recordInLog({ group, destination, snapshot }: Round, data: ReceiverData): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
 
@@ -559,7 +516,7 @@ export class IntegrationNotifier {
       data,
       ...(mutedInLog && { muted: mutedHashes(snapshot) }),
     }
-    return this.#log.record(group, receiver, entry, logKeepMs(group.route, log.retentionMs))
+    return destination.log.record(group.key, entry, logKeepMs(group.route, log.retentionMs))
   }
 
   /** @param fallback why the receiver got plain text instead of the configured message, if it did. */
@@ -569,15 +526,9 @@ export class IntegrationNotifier {
     data: ReceiverData,
     fallback?: Fallback,
   ): Promise<Outcome> {
-    const { events, logger, metrics, peer } = this.#deps
-    const { group, receiver, name, snapshot, attempts } = round
-    const key = stateKey(group, receiver)
-    this.#possiblyDelivered.delete(key)
-    this.#deps.undelivered.forget(group, receiver)
-    // On either side of a partition, the other side's log entry may later replace this one
-    if (snapshot.hasUnsharedAlerts || !standingOf(peer).hasAllNodes)
-      this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
-    else this.#unshared.delete(key)
+    const { events, logger, metrics } = this.#deps
+    const { group, destination, receiver, name, snapshot, attempts } = round
+    destination.noteDelivered(group, snapshot)
 
     this.#recordIncidents(round, { outcome: 'sent', reason, error: fallback?.message ?? '' })
     await this.#recordInLog(round, data)
@@ -598,31 +549,19 @@ export class IntegrationNotifier {
       }),
     )
     logger.debug(
-      { receiver: printReceiver(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length },
+      { receiver: destination.printedName, aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length },
       'Notify success',
     )
     return 'settled'
   }
 
-  /** Notes that the receiver may have accepted these alerts, although the attempt has failed. */
-  #markUnsure({ group, receiver, snapshot }: Round): void {
-    const { firing, resolved } = hashesOf(snapshot)
-    const key = stateKey(group, receiver)
-    const before = this.#possiblyDelivered.get(key)
-    this.#possiblyDelivered.set(key, {
-      firing: new Set([...(before?.firing ?? []), ...firing]),
-      resolved: new Set([...(before?.resolved ?? []), ...resolved]),
-      monotonicMs: Math.floor(this.#deps.clock.monotonicMs()),
-    })
-  }
-
   #buildNotification(
-    { group, receiver, snapshot }: Round,
+    { group, destination, receiver, snapshot }: Round,
     reason: NotificationReason,
     data: ReceiverData,
     previous: LoggedNotification | null,
   ): Notification {
-    const relevant = this.#withoutBacklogOfOthers(group, receiver, snapshot)
+    const relevant = this.#withoutBacklogOfOthers(group, destination, snapshot)
     const notifiable = alertsToSend(relevant).map((alert) => notifiedAlert(alert, snapshot.atMs, this.#deps.incidents))
     const alerts = Object.freeze(
       receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'),
@@ -643,9 +582,9 @@ export class IntegrationNotifier {
   }
 
   /** Resolved alerts may stay in the group for days because another integration lacks them. This leaves them out. */
-  #withoutBacklogOfOthers(group: AlertGroup, receiver: Receiver, snapshot: GroupSnapshot): GroupSnapshot {
+  #withoutBacklogOfOthers(group: AlertGroup, destination: Destination, snapshot: GroupSnapshot): GroupSnapshot {
     if (snapshot.resolved.length === 0) return snapshot
-    const ofOthers = this.#deps.undelivered.lackedByAny(group).difference(this.pagedHashes(group, receiver))
+    const ofOthers = this.#deps.undelivered.lackedByAny(group).difference(destination.pagedHashes(group))
     const isRelevant = (alert: Alert): boolean =>
       !isResolved(alert, snapshot.atMs) || !ofOthers.has(alert.identity.hash)
     return { ...snapshot, notifiable: snapshot.notifiable.filter(isRelevant) }
@@ -667,15 +606,11 @@ export class IntegrationNotifier {
       this.#ending.abortSignal.removeEventListener('abort', end)
     }
   }
+}
 
-  #gateOf(receiver: Receiver): Gate {
-    let gate = this.#gates.get(receiver)
-    if (gate === undefined) {
-      gate = new Gate(this.#deps.clock, this.#ending.stopSignal)
-      this.#gates.set(receiver, gate)
-    }
-    return gate
-  }
+/** Identifies the notifications of one group to one integration, for other peers. */
+function sendKey({ key }: AlertGroup, { printedName }: Destination): string {
+  return `${printedName} ${key}`
 }
 
 function asksForPause({ retry, waitMs, reason }: FailedResult): boolean {

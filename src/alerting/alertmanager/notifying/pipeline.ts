@@ -20,6 +20,7 @@ import type { Receiver } from '../notification.ts'
 import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { standingOf } from '../shared-state.ts'
+import { Destination, type UnloggedAlerts } from './destination.ts'
 import { disputedAlerts, disputeMsMax } from './disputed.ts'
 import { DueAlerts } from './due-alerts.ts'
 import { Ending } from './ending.ts'
@@ -27,7 +28,6 @@ import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } fr
 import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, openHashes } from './reason.ts'
 import { awaitedAlerts } from './unconfirmed.ts'
-import { IntegrationLog } from './integration-log.ts'
 import { IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
 
 /** Options from the configuration. */
@@ -49,7 +49,9 @@ const alertsOf = (entries: readonly Readonly<{ alert: AlertIdentity }>[]): Alert
 export class Pipeline {
   readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
-  readonly #log: IntegrationLog
+  /** By the name of the configured receiver. */
+  readonly #destinations = new Map<string, readonly Destination[]>()
+  readonly #unlogged: UnloggedAlerts
   /** Interrupts waits when the pipeline stops; `isStopping` is true from then on. */
   readonly #ending: Ending
   readonly #notifier: IntegrationNotifier
@@ -60,10 +62,14 @@ export class Pipeline {
   constructor(deps: PipelineDependencies, options: PipelineOptions, previous?: Pipeline) {
     this.#deps = deps
     this.#options = options
-    this.#log = new IntegrationLog(deps.log, deps.deliveries)
     this.#ending = new Ending(deps.clock)
-    const previousNotifier = previous && previous.#notifier
-    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending, previousNotifier)
+    this.#unlogged = previous === undefined ? { unsure: new Map(), unshared: new Map() } : previous.#unlogged
+    for (const [name, receivers] of options.receivers) {
+      const open = (receiver: Receiver) =>
+        new Destination(deps, name, receiver, this.#unlogged, this.#ending.stopSignal)
+      this.#destinations.set(name, receivers.map(open))
+    }
+    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending)
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
@@ -92,8 +98,8 @@ export class Pipeline {
    */
   lastNotifiedMs(group: AlertGroup, key = group.key): number | null {
     let latestMs: number | null = null
-    for (const receiver of this.#receiversOf(group)) {
-      const entry = this.#log.lookUp(group, receiver, key)
+    for (const { log } of this.#destinationsOf(group)) {
+      const entry = log.lookUp(key)
       if (entry !== null && entry.firing.length > 0) latestMs = Math.max(latestMs ?? -Infinity, entry.sentMonotonicMs)
     }
     return latestMs
@@ -157,10 +163,8 @@ export class Pipeline {
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
     this.#reportMissed(group, first)
-    const recipients = this.#receiversOf(group).map((receiver) => ({
-      receiver,
-      entry: this.#log.lookUp(group, receiver),
-    }))
+    const destinations = this.#destinationsOf(group)
+    const recipients = destinations.map(({ receiver, log }) => ({ receiver, entry: log.lookUp(group.key) }))
     this.#deps.undelivered.note(group, first, recipients)
 
     let second = first
@@ -182,8 +186,8 @@ export class Pipeline {
 
     const hasNothingToSend = !mayNotify(first) || !mayNotify(second)
     const snapshotAgain = (): GroupSnapshot => this.#takeSnapshot(group, due)
-    const notify = (receiver: Receiver) => this.#notifier.notify(group, receiver, first, second, snapshotAgain)
-    const outcomes = hasNothingToSend ? [] : await Promise.all(this.#receiversOf(group).map(notify))
+    const notify = (destination: Destination) => this.#notifier.notify(group, destination, first, second, snapshotAgain)
+    const outcomes = hasNothingToSend ? [] : await Promise.all(destinations.map(notify))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
       await this.#logMutedAlerts(group, mutedHashes(second))
 
@@ -200,7 +204,7 @@ export class Pipeline {
     const removed = resolved.filter((alert) => group.has(alert))
     if (removed.length > 0) await this.#removeFromLog(group, removed)
     group.forget(removed)
-    if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
+    if (group.size === 0) for (const destination of destinations) destination.forget(group)
     for (const alert of removed) events?.record(alertResolved(group, alert, second.atMs))
   }
 
@@ -211,7 +215,7 @@ export class Pipeline {
   #unneededAlerts(group: AlertGroup, { resolved, atMs }: GroupSnapshot): readonly Alert[] {
     const old = resolved.filter(({ endsAt }) => atMs - endsAt.ms > nextFlushMsMax(group.route))
     if (old.length === 0) return old
-    const paged = this.#receiversOf(group).map((receiver) => this.#notifier.pagedHashes(group, receiver))
+    const paged = this.#destinationsOf(group).map((destination) => destination.pagedHashes(group))
     const needed = [...paged, this.#deps.undelivered.lackedByAny(group)]
     return old.filter(({ identity }) => !needed.some((hashes) => hashes.has(identity.hash)))
   }
@@ -222,12 +226,12 @@ export class Pipeline {
    */
   #reportMissed(group: AlertGroup, { notifiable, atMs }: GroupSnapshot): void {
     const { incidents, peer } = this.#deps
-    const receivers = this.#receiversOf(group)
-    if (incidents === undefined || receivers.length === 0 || peer.position() > 0) return
+    const destinations = this.#destinationsOf(group)
+    if (incidents === undefined || destinations.length === 0 || peer.position() > 0) return
     const resolved = notifiable.filter((alert) => isResolved(alert, atMs))
     if (resolved.length === 0) return
 
-    const entries = receivers.flatMap((receiver) => this.#log.lookUp(group, receiver) ?? [])
+    const entries = destinations.flatMap(({ log }) => log.lookUp(group.key) ?? [])
     const paged = new Set(entries.flatMap(({ firing }) => Array.from(firing)))
     // An entry from after an alert's end no longer shows whether it was paged
     const lastSentMs = entries.reduce((latestMs, { sentAtMs }) => Math.max(latestMs, sentAtMs), -Infinity)
@@ -245,7 +249,7 @@ export class Pipeline {
     const { reconnectedMs } = standingOf(peer)
     if (clock.monotonicMs() >= Math.min(endMs, reconnectedMs + disputeMsMax)) return false
 
-    const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
+    const entries = this.#destinationsOf(group).map(({ log }) => log.lookUp(group.key))
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs(), due?.at(clock.nowMs()))
     const identities = disputedAlerts(snapshot, entries).map(({ identity }) => identity)
     if (identities.length === 0) return false
@@ -305,7 +309,7 @@ export class Pipeline {
 
   /** Returns a test for whether all integrations of the group have been paged for an alert. */
   #notifiedTest(group: AlertGroup): (alert: Alert) => boolean {
-    const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
+    const entries = this.#destinationsOf(group).map(({ log }) => log.lookUp(group.key))
     const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
     return ({ identity }) => notified.every((hashes) => hashes.has(identity.hash))
   }
@@ -327,13 +331,13 @@ export class Pipeline {
    * because they were muted or because of `send_resolved`.
    */
   async #removeFromLog(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
-    const { log } = this.#deps
+    const keepMs = logKeepMs(group.route, this.#deps.log.retentionMs)
     const removed = new Set(resolved.map(({ identity }) => identity.hash))
-    for (const receiver of this.#receiversOf(group)) {
-      const entry = this.#log.lookUp(group, receiver)
+    for (const { log } of this.#destinationsOf(group)) {
+      const entry = log.lookUp(group.key)
       if (entry === null || !entry.firing.some((hash) => removed.has(hash))) continue
       const firing = entry.firing.filter((hash) => !removed.has(hash))
-      await this.#log.amend(receiver, { ...entry, firing }, logKeepMs(group.route, log.retentionMs))
+      await log.amend({ ...entry, firing }, keepMs)
     }
   }
 
@@ -342,21 +346,20 @@ export class Pipeline {
    * nothing. The firing and resolved alerts of an entry are kept, because they are what the receiver knows.
    */
   async #logMutedAlerts(group: AlertGroup, muted: BigUint64Array): Promise<void> {
-    const { log } = this.#deps
-    for (const receiver of this.#receiversOf(group)) {
-      const entry = this.#log.lookUp(group, receiver)
+    const keepMs = logKeepMs(group.route, this.#deps.log.retentionMs)
+    for (const { log } of this.#destinationsOf(group)) {
+      const entry = log.lookUp(group.key)
       // Both lists are sorted, so they are equal if their texts are
       const isUnchanged = String(entry?.muted ?? '') === String(muted)
       if (isUnchanged) continue
-      const keepMs = logKeepMs(group.route, log.retentionMs)
       const emptyEntry = { firing: new BigUint64Array(), resolved: new BigUint64Array(), data: {} }
-      if (entry === null) await this.#log.record(group, receiver, { ...emptyEntry, muted }, keepMs)
-      else await this.#log.amend(receiver, { ...entry, muted }, keepMs)
+      if (entry === null) await log.record(group.key, { ...emptyEntry, muted }, keepMs)
+      else await log.amend({ ...entry, muted }, keepMs)
     }
   }
 
-  #receiversOf({ route }: AlertGroup): readonly Receiver[] {
-    return this.#options.receivers.get(route.receiver) ?? []
+  #destinationsOf({ route }: AlertGroup): readonly Destination[] {
+    return this.#destinations.get(route.receiver) ?? []
   }
 
   #dueAlerts(group: AlertGroup): DueAlerts {

@@ -7,36 +7,37 @@
 // - Any other receiver gets twice the time of its last request, so that a single request that hangs is still repeated
 //   at the next flush.
 import { minuteMs } from '../../../core/base/time/units.ts'
-import type { Receiver, SendResult } from '../notification.ts'
+import type { SendResult } from '../notification.ts'
 
 const requestMsMax = 5 * minuteMs
 
 export class RequestTimes {
+  readonly #isMail: boolean
   readonly #limitMs: number
-  /** How long the last request took; absent if it has certainly failed. */
-  readonly #lastMs = new Map<Receiver, number>()
+  /** How long the last request took; 0 if it has certainly failed. */
+  #lastMs = 0
   /** How long the last successful request took. */
-  readonly #deliveryMs = new Map<Receiver, number>()
+  #deliveryMs = 0
 
-  constructor(retryForMs: number) {
+  constructor(integration: string, retryForMs: number) {
+    this.#isMail = integration === 'email'
     this.#limitMs = Math.min(retryForMs, requestMsMax)
   }
 
-  note(receiver: Receiver, result: SendResult, durationMs: number): void {
-    if (result.kind === 'sent') this.#deliveryMs.set(receiver, durationMs)
-    if (result.kind === 'sent' || result.unsure === true) this.#lastMs.set(receiver, durationMs)
-    else this.#lastMs.delete(receiver)
+  note(result: SendResult, durationMs: number): void {
+    if (result.kind === 'sent') this.#deliveryMs = durationMs
+    this.#lastMs = result.kind === 'sent' || result.unsure === true ? durationMs : 0
   }
 
   /** A request of another peer is not taken to hang before this time. */
-  expectedMs(receiver: Receiver): number {
-    return 2 * (this.#deliveryMs.get(receiver) ?? 0)
+  get expectedMs(): number {
+    return 2 * this.#deliveryMs
   }
 
   /** How long the attempts of one flush may take, even if the next flush is due sooner. */
-  allowedMs(receiver: Receiver, repeatIntervalMs: number): number {
-    if (receiver.integration === 'email') return this.#limitMs
+  allowedMs(repeatIntervalMs: number): number {
+    if (this.#isMail) return this.#limitMs
     // A request must not delay the next repeat, which may be a heartbeat
-    return Math.min(2 * (this.#lastMs.get(receiver) ?? 0), this.#limitMs, repeatIntervalMs)
+    return Math.min(2 * this.#lastMs, this.#limitMs, repeatIntervalMs)
   }
 }
