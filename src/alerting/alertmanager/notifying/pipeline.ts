@@ -1,7 +1,7 @@
 // Flushes a group of alerts: notifies its receivers when its `group_wait` or `group_interval` is over.
 //
 //   wait until the peers are known ─▶ snapshot ─▶ wait for this peer's turn ─▶ snapshot
-//     ─▶ each integration: changed? ─▶ send, retry ─▶ notification log
+//     ─▶ a round for each destination, which sends and retries (round.ts)
 //
 // The peers of a cluster notify in turns, and skip what the shared notification log shows as sent. A snapshot is the
 // group's alerts at one moment, divided into muted and notifiable ones.
@@ -27,8 +27,8 @@ import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, openHashes } from './reason.ts'
+import { Round, type Flush, type RouteLabels } from './round.ts'
 import { awaitedAlerts } from './unconfirmed.ts'
-import { IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
 
 /** Options from the configuration. */
 export type PipelineOptions = Muting &
@@ -54,7 +54,6 @@ export class Pipeline {
   readonly #unlogged: UnloggedAlerts
   /** Interrupts waits when the pipeline stops; `isStopping` is true from then on. */
   readonly #ending: Ending
-  readonly #notifier: IntegrationNotifier
   /** Finds when time intervals stop muting a route. */
   readonly #muteEnds: MuteEnds
 
@@ -69,7 +68,6 @@ export class Pipeline {
         new Destination(deps, name, receiver, this.#unlogged, this.#ending.stopSignal)
       this.#destinations.set(name, receivers.map(open))
     }
-    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending)
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
@@ -186,7 +184,15 @@ export class Pipeline {
 
     const hasNothingToSend = !mayNotify(first) || !mayNotify(second)
     const snapshotAgain = (): GroupSnapshot => this.#takeSnapshot(group, due)
-    const notify = (destination: Destination) => this.#notifier.notify(group, destination, first, second, snapshotAgain)
+    const flush: Flush = {
+      group,
+      first,
+      second,
+      snapshotAgain,
+      routeLabels: this.#options.routeLabels,
+      ending: this.#ending,
+    }
+    const notify = (destination: Destination) => new Round(this.#deps, flush, destination).run()
     const outcomes = hasNothingToSend ? [] : await Promise.all(destinations.map(notify))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
       await this.#logMutedAlerts(group, mutedHashes(second))
