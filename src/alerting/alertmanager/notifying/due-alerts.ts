@@ -7,7 +7,7 @@
 //
 // A flush is one pass of a group through the pipeline, and a snapshot is the group's alerts at one moment.
 import { momentOf } from '../../../core/model/moment.ts'
-import { isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
+import { isResolved, type Alert } from '../alerts/alert.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { standingOf, type Peer, type Standing } from '../shared-state.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
@@ -28,8 +28,8 @@ export class DueAlerts {
   }
 
   /** For alerts that turn out to have been paged already. */
-  remove(alerts: readonly AlertIdentity[]): void {
-    for (const { key } of alerts) this.#firing.delete(key)
+  remove(alerts: readonly Alert[]): void {
+    for (const { identity } of alerts) this.#firing.delete(identity.key)
   }
 
   /** The due alerts, all as firing, by the key of their identity. Empty without a partition. */

@@ -27,6 +27,7 @@ type Waiting = { readonly sinceMs: number; endWait: ((mayEnter: boolean) => void
 
 export class Gate {
   readonly #clock: Clock
+  readonly #stopSignal: Cancellation
   #inFlight = 0
   /** The current limit. A pause lowers it, and each accepted notification raises it by one, up to the usual limit. */
   #limit = usualLimit
@@ -36,8 +37,6 @@ export class Gate {
   #acceptedSinceOpening = 0
   /** How often in a row the gate closed before a notification was accepted. */
   #consecutivePauses = 0
-  /** Whether the pipeline has stopped, so that nothing may enter any more. */
-  #isStopped: boolean
   /**
    * Waiting notifications, in order. Entries that timed out have no `endWait`, and are dropped when it is their turn.
    */
@@ -47,9 +46,8 @@ export class Gate {
   /** @param stopSignal aborts when no more notifications may be sent */
   constructor(clock: Clock, stopSignal: Cancellation) {
     this.#clock = clock
-    this.#isStopped = stopSignal.aborted
+    this.#stopSignal = stopSignal
     stopSignal.addEventListener('abort', () => {
-      this.#isStopped = true
       this.#timer?.cancel()
       for (const { endWait } of this.#waiting.splice(0)) endWait?.(false)
     })
@@ -70,7 +68,7 @@ export class Gate {
    */
   async enter(untilMs: number, isRetry: boolean): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
-    if (this.#isStopped || nowMs >= untilMs || this.#closedUntilMs >= untilMs) return false
+    if (this.#stopSignal.aborted || nowMs >= untilMs || this.#closedUntilMs >= untilMs) return false
 
     if (this.#waiting.length === 0 && this.#hasCapacity(nowMs, { sinceMs: nowMs })) {
       this.#inFlight++

@@ -12,8 +12,7 @@
 // Entries stay at their positions, where Alertmanager and older nodes look for them. Before one is overwritten for
 // another destination, it is copied to a name that contains its digest.
 import type { Receiver } from '../notification.ts'
-import type { LoggedNotification, Notification, NotificationLog, NotifiedReceiver } from '../shared-state.ts'
-import type { DeliveryLog } from './delivery-log.ts'
+import type { LoggedNotification, Notification, NotifiedReceiver } from '../shared-state.ts'
 import type { PipelineDependencies } from './dependencies.ts'
 
 /** An entry without its key. */
@@ -22,57 +21,55 @@ export type LogContent = Omit<Notification, 'groupKey' | 'receiver'>
 const digestKey = 'promhiveDestination'
 
 export class IntegrationLog {
-  readonly #log: NotificationLog
-  readonly #deliveries: Pick<DeliveryLog, 'hasReplaced'>
+  readonly #deps: Pick<PipelineDependencies, 'log' | 'deliveries'>
   readonly #receiver: Receiver
   /** The position of the integration. */
   readonly #name: NotifiedReceiver
 
-  constructor({ log, deliveries }: PipelineDependencies, receiver: Receiver, name: NotifiedReceiver) {
-    this.#log = log
-    this.#deliveries = deliveries
+  constructor(deps: PipelineDependencies, receiver: Receiver, name: NotifiedReceiver) {
+    this.#deps = deps
     this.#receiver = receiver
     this.#name = name
   }
 
   /** The last notification of the group to the integration's destination. */
   lookUp(groupKey: string): LoggedNotification | null {
+    const { log, deliveries } = this.#deps
     const name = this.#name
-    const receiver = this.#receiver
-    const atPosition = this.#log.lookUp(groupKey, name)
-    const { destination } = receiver
+    const atPosition = log.lookUp(groupKey, name)
+    const { destination } = this.#receiver
     const digest = digestOf(atPosition)
     if (destination === undefined || digest === destination) return atPosition
 
-    const otherPositions = Array.from({ length: this.#log.indexMax + 1 }, (_, index) => ({ ...name, index }))
+    const otherPositions = Array.from({ length: log.indexMax + 1 }, (_, index) => ({ ...name, index }))
     const otherNames = [...otherPositions.filter(({ index }) => index !== name.index), copyName(name, destination)]
     const elsewhere = otherNames
-      .flatMap((other) => this.#log.lookUp(groupKey, other) ?? [])
+      .flatMap((other) => log.lookUp(groupKey, other) ?? [])
       .filter((entry) => digestOf(entry) === destination)
 
-    let newest = digest !== undefined && this.#deliveries.hasReplaced(receiver, digest) ? null : atPosition
+    let newest = digest !== undefined && deliveries.hasReplaced(this.#receiver, digest) ? null : atPosition
     for (const entry of elsewhere) if (newest === null || entry.sentAtMs > newest.sentAtMs) newest = entry
     return newest
   }
 
   /** Like `NotificationLog.record`. */
   record(groupKey: string, content: LogContent, keepMs: number): Promise<void> {
+    const { log } = this.#deps
     const name = this.#name
-    const receiver = this.#receiver
-    const digest = digestOf(this.#log.lookUp(groupKey, name))
-    if (digest !== undefined && digest !== receiver.destination) this.#log.copy(groupKey, name, copyName(name, digest))
-    return this.#log.record(withDigest({ ...content, groupKey, receiver: name }, receiver), keepMs)
+    const digest = digestOf(log.lookUp(groupKey, name))
+    if (digest !== undefined && digest !== this.#receiver.destination) log.copy(groupKey, name, copyName(name, digest))
+    return log.record(withDigest({ ...content, groupKey, receiver: name }, this.#receiver), keepMs)
   }
 
   /** Changes an entry from `lookUp` where it is. One that has no digest gets that of the integration. */
   amend(entry: Notification, keepMs: number): Promise<void> {
-    return this.#log.amend(lacksDigest(entry, this.#receiver) ? withDigest(entry, this.#receiver) : entry, keepMs)
+    return this.#deps.log.amend(this.lacksDigest(entry) ? withDigest(entry, this.#receiver) : entry, keepMs)
   }
-}
 
-/** Whether the entry is from Alertmanager or an older release, so that a new destination would inherit it. */
-export function lacksDigest(entry: Notification, { destination }: Receiver): boolean {
-  return destination !== undefined && digestOf(entry) === undefined
+  /** Whether the entry is from Alertmanager or an older release, so that a new destination would inherit it. */
+  lacksDigest(entry: Notification): boolean {
+    return this.#receiver.destination !== undefined && digestOf(entry) === undefined
+  }
 }
 
 function copyName({ groupName, integration }: NotifiedReceiver, digest: string): NotifiedReceiver {

@@ -135,8 +135,8 @@ export class Pipeline {
     // During a partition, `due` holds the alerts that were about to be sent. They count as firing for the whole flush,
     // because the other peers may never see them.
     const standing = standingOf(peer)
-    let due = standing.isRejoining ? this.#dueAlerts(group) : undefined
-    if (standing.kind === 'hold') this.#noteHeld(group, standing.reason)
+    let due = standing.isRejoining ? new DueAlerts(group, peer, this.#snapshotOf(group)) : undefined
+    if (standing.kind === 'hold') this.#noteHeld(group, group.alerts(), standing.reason)
     await this.#ending.waitUnlessStopped(peer.settled)
     if (this.#ending.isStopping) return
     this.chooseKey(group)
@@ -154,7 +154,7 @@ export class Pipeline {
       if (this.#ending.isStopping) return
     }
 
-    if (standingOf(peer).isCutOff) due ??= this.#dueAlerts(group)
+    if (standingOf(peer).isCutOff) due ??= new DueAlerts(group, peer, this.#snapshotOf(group))
     const first = this.#takeSnapshot(group, due)
     // A partition may also begin during the flush
     due ??= new DueAlerts(group, peer, first)
@@ -184,14 +184,8 @@ export class Pipeline {
 
     const hasNothingToSend = !mayNotify(first) || !mayNotify(second)
     const snapshotAgain = (): GroupSnapshot => this.#takeSnapshot(group, due)
-    const flush: Flush = {
-      group,
-      first,
-      second,
-      snapshotAgain,
-      routeLabels: this.#options.routeLabels,
-      ending: this.#ending,
-    }
+    const { routeLabels } = this.#options
+    const flush: Flush = { group, first, second, snapshotAgain, routeLabels, ending: this.#ending }
     const notify = (destination: Destination) => new Round(this.#deps, flush, destination).run()
     const outcomes = hasNothingToSend ? [] : await Promise.all(destinations.map(notify))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
@@ -251,23 +245,21 @@ export class Pipeline {
    * @param endMs bounds the wait even if nodes keep reconnecting, on the monotonic clock.
    */
   #awaitsAgreement(group: AlertGroup, endMs: number, due: DueAlerts | undefined): boolean {
-    const { clock, decisions, peer } = this.#deps
-    const { reconnectedMs } = standingOf(peer)
-    if (clock.monotonicMs() >= Math.min(endMs, reconnectedMs + disputeMsMax)) return false
+    const { reconnectedMs } = standingOf(this.#deps.peer)
+    if (this.#deps.clock.monotonicMs() >= Math.min(endMs, reconnectedMs + disputeMsMax)) return false
 
     const entries = this.#destinationsOf(group).map(({ log }) => log.lookUp(group.key))
-    const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs(), due?.at(clock.nowMs()))
-    const identities = disputedAlerts(snapshot, entries).map(({ identity }) => identity)
-    if (identities.length === 0) return false
+    const disputed = disputedAlerts(this.#snapshotOf(group, due), entries)
+    if (disputed.length === 0) return false
 
-    due?.remove(identities)
-    decisions.note(group.key, 'held', snapshot.atMs, identities, 'resolved on the other side of a partition')
+    due?.remove(disputed)
+    this.#noteHeld(group, disputed, 'resolved on the other side of a partition')
     return true
   }
 
-  #noteHeld(group: AlertGroup, why: string): void {
+  #noteHeld(group: AlertGroup, alerts: Iterable<Alert>, why: string): void {
     const { clock, decisions } = this.#deps
-    const identities = Array.from(group.alerts(), ({ identity }) => identity)
+    const identities = Array.from(alerts, ({ identity }) => identity)
     decisions.note(group.key, 'held', clock.nowMs(), identities, why)
   }
 
@@ -276,19 +268,15 @@ export class Pipeline {
    * (unconfirmed.ts). Records the wait as a decision.
    */
   #awaitsRules(group: AlertGroup): boolean {
-    const { clock, decisions, peer } = this.#deps
-    const { resumedMs } = standingOf(peer)
-    // `resumedMs` is the end of the downtime, and is set only while rules may still confirm alerts
+    // The end of the downtime, which is set only while rules may still confirm alerts
+    const { resumedMs } = standingOf(this.#deps.peer)
     if (resumedMs === undefined) return false
 
     const isNotified = this.#notifiedTest(group)
-    const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
-    const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options)
+    const awaited = awaitedAlerts(this.#snapshotOf(group), { route: group.route, resumedMs, isNotified }, this.#options)
     if (awaited.length === 0) return false
 
-    const identities = awaited.map(({ identity }) => identity)
-    const why = 'muted before the downtime, and not yet confirmed by its rule'
-    decisions.note(group.key, 'held', snapshot.atMs, identities, why)
+    this.#noteHeld(group, awaited, 'muted before the downtime, and not yet confirmed by its rule')
     return true
   }
 
@@ -297,19 +285,17 @@ export class Pipeline {
    * not be delayed. Records the wait as a decision.
    */
   #awaitsParents(group: AlertGroup): boolean {
-    const { clock, decisions } = this.#deps
-    const nowMs = clock.nowMs()
+    const nowMs = this.#deps.clock.nowMs()
     const awaitsParent = (alert: Alert): boolean => this.#options.dependencies?.awaitsParent(alert, nowMs) === true
     if (!Iterator.from(group.alerts()).some(awaitsParent)) return false
 
     const isNotified = this.#notifiedTest(group)
-    const { notifiable } = snapshotOf(group, this.#options, nowMs, clock.monotonicMs())
-    const unnotified = notifiable.filter((alert) => !isResolved(alert, nowMs) && !isNotified(alert))
+    const { notifiable, atMs } = this.#snapshotOf(group)
+    const unnotified = notifiable.filter((alert) => !isResolved(alert, atMs) && !isNotified(alert))
     if (unnotified.length === 0 || !unnotified.every(awaitsParent)) return false
 
-    const identities = unnotified.map(({ identity }) => identity)
     const why = 'the alert for its machine, or for the target that it is behind, is about to fire'
-    decisions.note(group.key, 'held', nowMs, identities, why)
+    this.#noteHeld(group, unnotified, why)
     return true
   }
 
@@ -368,16 +354,16 @@ export class Pipeline {
     return this.#destinations.get(route.receiver) ?? []
   }
 
-  #dueAlerts(group: AlertGroup): DueAlerts {
-    const { clock, peer } = this.#deps
-    return new DueAlerts(group, peer, snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs()))
+  #snapshotOf(group: AlertGroup, due?: DueAlerts): GroupSnapshot {
+    const { clock } = this.#deps
+    const nowMs = clock.nowMs()
+    return snapshotOf(group, this.#options, nowMs, clock.monotonicMs(), due?.at(nowMs))
   }
 
   /** Takes a snapshot of the group, and records which alerts are muted and why. */
   #takeSnapshot(group: AlertGroup, due: DueAlerts | undefined): GroupSnapshot {
-    const { clock, decisions } = this.#deps
-    const nowMs = clock.nowMs()
-    const snapshot = snapshotOf(group, this.#options, nowMs, clock.monotonicMs(), due?.at(nowMs))
+    const { decisions } = this.#deps
+    const snapshot = this.#snapshotOf(group, due)
 
     // There is one decision for each inhibiting alert, and one for each combination of silences
     const byInhibitingAlert = Map.groupBy(snapshot.inhibited, ({ by }) => by.source.fingerprint)

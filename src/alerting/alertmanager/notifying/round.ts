@@ -36,7 +36,6 @@ import { turnMs, type NotificationResult, type PipelineDependencies } from './de
 import type { Destination } from './destination.ts'
 import type { Ending } from './ending.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
-import { lacksDigest } from './integration-log.ts'
 import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 
@@ -104,8 +103,6 @@ export class Round {
   readonly #flush: Flush
   readonly #group: AlertGroup
   readonly #destination: Destination
-  /** Identifies the notifications of this group to this destination in leases. */
-  readonly #leaseKey: string
   /** When this round stops waiting for the requests of other peers, which may hang. */
   readonly #peersUntilMs: number
   /** The deadline of all attempts. */
@@ -136,7 +133,6 @@ export class Round {
     this.#flush = flush
     this.#group = group
     this.#destination = destination
-    this.#leaseKey = `${destination.printedName} ${group.key}`
 
     // This peer sends when Alertmanager would, unless the receiver is known to be slower. The first peer waits as long
     // as the second.
@@ -219,6 +215,10 @@ export class Round {
     if (standing.kind !== 'ready' && standing.isRejoining) this.#noteDecision('held', standing.reason)
     await this.#flush.ending.waitUnlessStopped(peer.settled)
     this.#leaveTimeForAttempts()
+  }
+
+  get #leaseKey(): string {
+    return `${this.#destination.printedName} ${this.#group.key}`
   }
 
   /**
@@ -336,7 +336,7 @@ export class Round {
     // Followed alerts are never repeated, so their entry gets a margin, to outlast a muted weekend or a downtime
     const marginMs = this.#snapshot.followed.length > 0 ? log.retentionMs : 0
     const remainingMs = entry.expiresAtMs - clock.nowMs()
-    if (remainingMs >= nextFlushMsMax(route) + marginMs && !lacksDigest(entry, this.#destination.receiver)) return
+    if (remainingMs >= nextFlushMsMax(route) + marginMs && !this.#destination.log.lacksDigest(entry)) return
     await this.#destination.log.amend(entry, logKeepMs(route, log.retentionMs) + marginMs)
   }
 
