@@ -139,6 +139,27 @@ it('does not notify while it is drained, and waits for the others when it is res
   expect(await waitMs()).toBe(15_000)
 })
 
+const returned = { lastHold: { startMs: 1 } }
+const waiting = { minority: { isWaiting: true } }
+const leaving = { leavingNodes: { has: () => true } }
+
+it.each([
+  ['connected', {}, {}, 'ready', undefined],
+  ['cut off', { isCutOff: true }, {}, 'ready', undefined],
+  ['back from a partition', returned, {}, 'hold', 'silences'],
+  ['waiting in a minority', {}, waiting, 'hold', 'fewer than half'],
+  ['leaving', {}, leaving, 'leave-to-others', 'no longer in service'],
+  ['fenced', {}, { fence: {} }, 'leave-to-others', 'no longer in service'],
+  ['leaving during a hold', returned, { ...waiting, ...leaving }, 'leave-to-others', 'no longer in service'],
+])('the standing of a node that is %s', (_, rejoin, membership, kind, reason) => {
+  const world = memoryHive(2)
+  const { peer } = start(world, 0)
+  world.hives[0].rejoin = rejoin
+  Object.assign(world.hives[0].membership, membership)
+  const standing = peer.standing()
+  expect([standing.kind, standing.reason]).toEqual([kind, reason && expect.stringContaining(reason)])
+})
+
 it('names the nodes without an Alertmanager once, until they have one', async () => {
   const world = memoryHive(2)
   const { notices, waitMs } = start(world, 0)

@@ -10,6 +10,8 @@ const matchers = (text) => readMatchers(text, 'fallback').matchers
 const inhibitRules = [
   { name: '', sourceMatchers: matchers('alertname=s'), targetMatchers: matchers('alertname=i'), equal: [] },
 ]
+const duringHold = { kind: 'hold', reason: 'rejoining', isRejoining: true }
+const afterHold = { kind: 'ready', isRejoining: false }
 const sentBy = (rig) => rig.sent.map((line) => line.split(' ')[1])
 
 /** A node that is cut off. Its first attempt fails after two minutes. */
@@ -83,10 +85,10 @@ it('pages an event although another node notifies of its group at the same time'
 
 it('pages an event although an earlier peer notifies of its group after the hold', async () => {
   const rig = flushRig({ position: 1 })
-  rig.standing.isRejoining = true
+  Object.assign(rig.standing, duringHold)
   Object.assign(rig.peer, { sharesAlerts: true, settled: rig.clock.sleep(5_000) })
   await rig.flush('+a+b', 6_000)
-  rig.standing.isRejoining = false
+  Object.assign(rig.standing, afterHold)
   rig.put('-a')
   await otherNode(rig).flush('-a+b', 30_000)
   expect(sentBy(rig)).toEqual(['+a+b'])
@@ -103,10 +105,10 @@ it('pages an event although the log still lists its previous, acknowledged incid
   const refired = { ...alert, startsAt: momentOf(clock.nowMs()) }
   group.add(refired)
 
-  rig.standing.isRejoining = true
+  Object.assign(rig.standing, duringHold)
   Object.assign(rig.peer, { sharesAlerts: true, settled: clock.sleep(5_000) })
   await rig.flush('', 6_000)
-  rig.standing.isRejoining = false
+  Object.assign(rig.standing, afterHold)
   group.add({ ...refired, endsAt: momentOf(clock.nowMs()) })
   await clock.advance(30_000)
   expect(sentBy(rig)).toEqual(['+a'])
