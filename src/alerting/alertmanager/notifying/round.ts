@@ -228,7 +228,8 @@ export class Round {
   #untilPeersEndMs(extraMs = 0): number {
     const { clock, sends } = this.#deps
     const leaseEndsMs = sends?.leasesOf(this.#leaseKey).values() ?? []
-    return Math.min(Math.max(...leaseEndsMs) + extraMs, this.#peersUntilMs) - clock.monotonicMs()
+    const lastEndMs = [...leaseEndsMs].reduce((latestMs, endMs) => Math.max(latestMs, endMs), -Infinity)
+    return Math.min(lastEndMs + extraMs, this.#peersUntilMs) - clock.monotonicMs()
   }
 
   /**
