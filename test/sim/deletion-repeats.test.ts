@@ -2,7 +2,7 @@
 // repeated.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
-import { hashOfLabels } from '../../src/storage/shards/worker/foreign-blocks.ts'
+import { hashOfLabels } from '../../src/core/model/label-bytes.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 

@@ -81,6 +81,16 @@ const letterL = 0x6c
 const letterE = 0x65
 const quantile = 'quantile'
 
+/** Reused by each call of `hashOfLabels`. */
+const hashedBytes = new ByteWriter(1024)
+
+/** The `placementHash` of a label set. */
+export function hashOfLabels(labels: Labels): number {
+  hashedBytes.length = 0
+  encodeLabels(labels, hashedBytes)
+  return placementHash(hashedBytes)
+}
+
 /**
  * The hash that assigns a series to a shard.
  * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard, and a

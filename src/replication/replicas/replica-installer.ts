@@ -3,10 +3,11 @@
 // blocks of the old replica are kept.
 import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
+import { rangeOf } from '../../core/base/time/closed-ranges.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
-import { isGap, overlaps, spanOf } from '../../storage/shards/shared/losses.ts'
+import { isGap, overlaps } from '../../storage/shards/shared/losses.ts'
 import { loadManifest, type Manifest } from '../../storage/shards/shared/manifest-file.ts'
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shards/shared/shard-files.ts'
@@ -89,7 +90,7 @@ export class ReplicaInstaller {
       const path = `${dataDirectory}/${name}`
       if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
       const meta = readMeta(disk, path)
-      const span = spanOf(meta)
+      const span = rangeOf(meta)
       // The samples of a pending import are safe in the block that is being imported
       const overlapsLoss = losses.some((loss) => loss.isImport !== true && overlaps(loss, span))
       if (!overlapsLoss) continue

@@ -2,11 +2,10 @@
 // (src/replication/repair/bucket-repair.ts).
 import { Room } from '../../core/ports/disk-reserve.ts'
 import { appendAll } from '../../core/base/append-all.ts'
-import { ByteWriter } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { difference, rangeOf, touches, type ClosedRange } from '../../core/base/time/closed-ranges.ts'
 import { forgetResets } from '../../core/model/histogram-reset.ts'
-import { encodeLabels, placementHash } from '../../core/model/label-bytes.ts'
+import { hashOfLabels } from '../../core/model/label-bytes.ts'
 import { compareLabels, labelsEqual, type Labels } from '../../core/model/labels.ts'
 import { newCompaction } from '../tsdb/block/meta.ts'
 import { lateBlockUlid } from '../tsdb/block/ulid.ts'
@@ -40,12 +39,7 @@ export async function extractShard(request: BucketExtraction, deps: ExtractionDe
   const { disk, clock, deletions } = deps
   const minTime = ranges[0]!.startMs
   const maxTime = ranges.at(-1)!.endMs + 1
-  const labelBytes = new ByteWriter(1024)
-  const isOfShard = (labels: Labels): boolean => {
-    labelBytes.length = 0
-    encodeLabels(labels, labelBytes)
-    return (placementHash(labelBytes) & (modulus - 1)) === shard
-  }
+  const isOfShard = (labels: Labels): boolean => (hashOfLabels(labels) & (modulus - 1)) === shard
   const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, deps, isOfShard))
 
   // `room.check` throws if the disk gets too full

@@ -6,10 +6,10 @@ import type { Logger } from '../../core/base/logger.ts'
 import { list, object, text, withDefault } from '../../core/base/shape.ts'
 import { directoryOf, type Disk } from '../../core/ports/disk.ts'
 import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
-import { readableMetas, sourcesOf } from '../offline/export/block-sources.ts'
+import { readableMetas } from '../offline/export/block-sources.ts'
 import { importKey, isForeign } from '../shards/worker/block-owners.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
-import { readMeta } from '../tsdb/block/meta.ts'
+import { readMeta, sourcesOf } from '../tsdb/block/meta.ts'
 
 /** `sources` are the blocks from which the restored ones were made. Releases up to 0.11 record none. */
 type RestoredBlocks = Readonly<{ keys: readonly string[]; sources: readonly string[] }>

@@ -2,7 +2,7 @@
 // their removal is announced some time before. From the announcement on, queries read the time range of these blocks
 // from the bucket. So no query looks for a local block that has just been removed.
 import type { Clock } from '../../core/ports/clock.ts'
-import type { BlockMeta } from '../tsdb/block/meta.ts'
+import { sourcesOf, type BlockMeta } from '../tsdb/block/meta.ts'
 
 /** The least time between announcement and removal. It is longer than queries cache which times the storage covers. */
 export const noticeMsMin = 60_000
@@ -55,8 +55,4 @@ export class LeavingBlocks {
       beyondSize: plan.beyondSize.filter((ulid) => removable.has(ulid)),
     }
   }
-}
-
-function sourcesOf({ ulid, compaction: { sources } }: BlockMeta): readonly string[] {
-  return sources.length === 0 ? [ulid] : sources
 }

@@ -2,10 +2,10 @@
 // servers that have restarted once. Values are made up, and equal for all instances of a job. So chunks are encoded
 // once and written as blocks, where remote write would take many minutes. Only the last two hours are sent to the head.
 import { seededRng } from '../../../src/core/base/rng.ts'
+import { hashOfLabels } from '../../../src/core/model/label-bytes.ts'
 import { compareLabels, labelsFromObject, labelsToObject } from '../../../src/core/model/labels.ts'
 import { SampleColumns } from '../../../src/core/model/samples.ts'
 import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
-import { hashOfLabels } from '../../../src/storage/shards/worker/foreign-blocks.ts'
 import { newCompaction } from '../../../src/storage/tsdb/block/meta.ts'
 import { ulidFrom } from '../../../src/storage/tsdb/block/ulid.ts'
 import { BlockWriter } from '../../../src/storage/tsdb/block/writer.ts'

@@ -2,11 +2,7 @@
 import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { visitBlocks } from '../../tsdb/block/directory.ts'
-import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
-
-/** The ULIDs of the original blocks from which a block was made. A block that lists none is its own source. */
-export const sourcesOf = ({ ulid, compaction: { sources } }: BlockMeta): readonly string[] =>
-  sources.length === 0 ? [ulid] : sources
+import { readMeta, sourcesOf, type BlockMeta } from '../../tsdb/block/meta.ts'
 
 /** Whether `whole` was made from everything that `part` was made from. */
 export function hasSourcesOf(whole: BlockMeta, part: BlockMeta): boolean {

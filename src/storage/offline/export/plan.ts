@@ -2,11 +2,11 @@
 import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import { finishSteps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import { isDense, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { isDense, sourcesOf, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { isIntactBlock } from '../../tsdb/block/verify.ts'
 import { plainBytes } from '../../tsdb/compact/plain-size.ts'
-import { hasSourcesOf, readableMetas, sharedSources, sourcesOf } from './block-sources.ts'
+import { hasSourcesOf, readableMetas, sharedSources } from './block-sources.ts'
 import { exportedName } from './exported-meta.ts'
 import { preparedDirectory } from './plain-copies.ts'
 

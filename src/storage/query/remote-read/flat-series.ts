@@ -7,13 +7,13 @@
 // [chunkStarts[i], chunkStarts[i + 1]). Chunk k has the bytes [byteStarts[k], byteStarts[k + 1]).
 // nameIds[i] is the index of the metric name, or 0 without a name. hashes[i] decides the series' shard.
 import type { ChunkedSeries, ReadChunk } from '../../../../protocols/remote/read-chunks.ts'
+import { hashOfLabels } from '../../../core/model/label-bytes.ts'
 import { IdList, LabelIds } from '../../../core/model/label-ids.ts'
 import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { FlatSeries } from '../../shards/shared/query-protocol.ts'
 import { decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
-import { hashOf } from './series-part.ts'
 
 /**
  * With `isShared`, the chunks are put into shared memory, so that workers read them without a copy. Shared memory is
@@ -42,7 +42,7 @@ export function flattenSeries(
     texts: Array.from({ length: ids.count + 1 }, (_, id) => ids.text(id)),
     labelIds: labelIds.ids.slice(0, labelIds.length),
     nameIds: Uint32Array.from(series, ({ labels }) => nameId(labels, ids)),
-    hashes: Uint32Array.from(series, ({ labels }) => hashOf(labels)),
+    hashes: Uint32Array.from(series, ({ labels }) => hashOfLabels(labels)),
     labelStarts: startOffsets(series.map(({ labels }) => labels.length)),
     chunkStarts: startOffsets(series.map(({ chunks }) => chunks.length)),
     chunks: flattenChunks(allChunks, isShared),

@@ -1,22 +1,11 @@
 // Presents series of other servers as a part of a storage worker's data, so that queries merge them with local series.
-import { ByteWriter } from '../../../core/base/bytes.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
-import { encodeLabels, placementHash } from '../../../core/model/label-bytes.ts'
+import { hashOfLabels } from '../../../core/model/label-bytes.ts'
 import type { IdList, LabelIds } from '../../../core/model/label-ids.ts'
 import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
 import type { RemoteColumns } from '../../shards/shared/query-protocol.ts'
-
-/** Reused by each call of `hashOf`. */
-const labelBytes = new ByteWriter(1024)
-
-/** The hash that assigns a series to a shard. */
-export function hashOf(labels: Labels): number {
-  labelBytes.length = 0
-  encodeLabels(labels, labelBytes)
-  return placementHash(labelBytes)
-}
 
 /** @param servesShard whether this worker serves a shard. A series is read by the worker that has its local samples. */
 export function remotePart(
@@ -26,7 +15,7 @@ export function remotePart(
 ): SeriesPart {
   // The number of shards is a power of two, so the mask takes the hash modulo that number
   const served = received.filter(
-    ({ labels, times }) => times.length > 0 && servesShard(hashOf(labels) & (shardsTotal - 1)),
+    ({ labels, times }) => times.length > 0 && servesShard(hashOfLabels(labels) & (shardsTotal - 1)),
   )
 
   // Two servers may have the same series

@@ -32,11 +32,6 @@ export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
   return a.startMs <= b.endMs && b.startMs <= a.endMs
 }
 
-/** The times of a block. A span includes its end, whereas a block's `maxTime` is exclusive. */
-export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime: number }>): TimeSpan {
-  return { startMs: minTime, endMs: maxTime - 1 }
-}
-
 /**
  * The time ranges whose samples a request to a storage worker reads. Empty for requests that read no samples, and for a
  * query that has yet to be planned.

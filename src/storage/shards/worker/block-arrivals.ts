@@ -10,8 +10,9 @@
 // shards, are listed with shard 0.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
-import type { BlockMeta } from '../../tsdb/block/meta.ts'
-import { overlaps, spanOf } from '../shared/losses.ts'
+import { rangeOf } from '../../../core/base/time/closed-ranges.ts'
+import { sourcesOf, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { overlaps } from '../shared/losses.ts'
 import type { Announcement, BlockArrival } from '../shared/manifest-file.ts'
 import type { WorkerSetup } from '../shared/worker-protocol.ts'
 import { isForeign, shardOf } from './block-owners.ts'
@@ -63,7 +64,7 @@ export class BlockArrivals {
 
   /** Whether an arrival of this block's shard overlaps its time range. */
   hasOverlapWith(meta: BlockMeta): boolean {
-    return this.#arrivalsOf(shardOf(meta)).some((arrival) => overlaps(arrival, spanOf(meta)))
+    return this.#arrivalsOf(shardOf(meta)).some((arrival) => overlaps(arrival, rangeOf(meta)))
   }
 
   /** Begins the delay of new blocks of one shard. The caller saves the manifest. */
@@ -72,7 +73,7 @@ export class BlockArrivals {
     const arrivals = this.#arrivalsOf(shard)
     // The blocks join the newest arrival that still accepts blocks. Without one, they form a new arrival
     const openArrival = arrivals.findLast(({ isOpen }) => isOpen)
-    const spans: TimeSpan[] = metas.map(spanOf)
+    const spans: TimeSpan[] = metas.map(rangeOf)
     if (openArrival !== undefined) spans.unshift(openArrival)
 
     const joined: BlockArrival = {
@@ -91,7 +92,7 @@ export class BlockArrivals {
    * Returns whether there are such arrivals. The caller saves the manifest.
    */
   addToOverlapping(meta: BlockMeta): boolean {
-    this.#addToArrivals(meta, (arrival) => overlaps(arrival, spanOf(meta)))
+    this.#addToArrivals(meta, (arrival) => overlaps(arrival, rangeOf(meta)))
     return this.hasOverlapWith(meta)
   }
 
@@ -252,7 +253,3 @@ const firstSourceOf = (meta: BlockMeta): string => sourcesOf(meta)[0]!
 
 const hasParent = ({ compaction }: BlockMeta, parent: BlockMeta): boolean =>
   compaction.parents.some(({ ulid }) => ulid === parent.ulid)
-
-function sourcesOf({ ulid, compaction: { sources } }: BlockMeta): readonly string[] {
-  return sources.length === 0 ? [ulid] : sources
-}

@@ -14,6 +14,7 @@ import type { MetricFamily } from '../../../core/base/metrics.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
 import { utf8Text } from '../../../core/base/bytes.ts'
+import { rangeOf } from '../../../core/base/time/closed-ranges.ts'
 import { selectorsOrAll } from '../../../core/model/matcher.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -45,7 +46,7 @@ import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
 import type { SeriesSet } from '../../../core/model/samples.ts'
 import type { Manifests } from './repair/manifests.ts'
-import { overlaps, spanOf } from '../shared/losses.ts'
+import { overlaps } from '../shared/losses.ts'
 
 const pageCacheBytes = 64 << 20
 
@@ -292,7 +293,7 @@ export class WorkerBlocks {
    */
   #bytesAddedByRepair(block: BlockReader): number {
     const overlapping = [...this.of(shardOf(block.meta))].filter(
-      (other) => other !== block && overlaps(spanOf(other.meta), spanOf(block.meta)),
+      (other) => other !== block && overlaps(rangeOf(other.meta), rangeOf(block.meta)),
     )
     const bytesRepeatedFrom = (other: BlockReader): number => {
       // The samples of a dense block (Promhive's own format) take more space in a plain one (that of Prometheus)

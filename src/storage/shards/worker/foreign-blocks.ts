@@ -1,12 +1,11 @@
 // Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The first
 // worker of each node manages their files. Each worker reads only its own shards' series from them, so that all samples
 // of a series come from one worker. The same hash filter applies to the blocks that a shard wrote before it split.
-import { ByteWriter } from '../../../core/base/bytes.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { largest } from '../../../core/base/extremes.ts'
 import type { Logger } from '../../../core/base/logger.ts'
-import { encodeLabels, placementHash } from '../../../core/model/label-bytes.ts'
+import { hashOfLabels } from '../../../core/model/label-bytes.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import type { PageCache } from '../../tsdb/block/pages.ts'
@@ -91,8 +90,6 @@ export class ForeignBlocks {
   }
 }
 
-const labelBytes = new ByteWriter(1024)
-
 /** A block as a source of series for queries. `shard` is null if the block has series of all shards. */
 export type BlockPart = Omit<SeriesPart, 'select'> &
   Readonly<{ shard: number | null; block: BlockReader; select: BlockReader['selectCompiled'] }>
@@ -118,13 +115,6 @@ export function passes({ total, includesRemainder }: HashFilter, labels: Labels)
   // `total` is a power of two
   const remainder = hashOfLabels(labels) & (total - 1)
   return includesRemainder(remainder)
-}
-
-/** The hash that determines the shard of a series. */
-export function hashOfLabels(labels: Labels): number {
-  labelBytes.length = 0
-  encodeLabels(labels, labelBytes)
-  return placementHash(labelBytes)
 }
 
 /** Limits a part to the series that pass a filter. */

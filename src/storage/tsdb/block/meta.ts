@@ -94,6 +94,11 @@ export function mergedFormat(blocks: readonly Readonly<{ meta: BlockMeta }>[]): 
   return blocks.some(({ meta }) => isDense(meta)) ? 'dense' : 'plain'
 }
 
+/** The ULIDs of the original blocks from which a block was made. A block that lists none is its own source. */
+export function sourcesOf({ ulid, compaction: { sources } }: BlockMeta): readonly string[] {
+  return sources.length === 0 ? [ulid] : sources
+}
+
 /**
  * Whether a block was written by a shard of another storage than this hive. Always false on a single server, where
  * `hive` is undefined.

@@ -7,7 +7,7 @@ import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
 import { hintsWithKey } from '../block/key.ts'
-import type { BlockCompaction, BlockMeta } from '../block/meta.ts'
+import { sourcesOf, type BlockCompaction, type BlockMeta } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'
 import { derivedUlid } from '../block/ulid.ts'
 import type { BlockDescriptionToWrite } from '../block/writer.ts'
@@ -53,7 +53,7 @@ export function successorOf(
   const compaction: BlockCompaction = {
     // Thanos' sidecar would upload a block of level 1
     level: meta.compaction.level + 1,
-    sources: meta.compaction.sources.length === 0 ? [meta.ulid] : meta.compaction.sources,
+    sources: sourcesOf(meta),
     parents: [{ ulid: meta.ulid, minTime, maxTime }],
     hints: hintsWithKey(meta),
     deletable: false,

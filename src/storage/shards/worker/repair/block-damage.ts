@@ -11,6 +11,7 @@ import type { ForeignBlock, ImportedBlock, Loss, TimeSpan } from '../../../../..
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { largest, smallest } from '../../../../core/base/extremes.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
+import { rangeOf } from '../../../../core/base/time/closed-ranges.ts'
 import type { Disk } from '../../../../core/ports/disk.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
 import { linkForeignCopy } from '../../../tsdb/block/foreign.ts'
@@ -18,7 +19,7 @@ import { readMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import type { Tombstones } from '../../../tsdb/block/tombstones.ts'
 import { derivedUlid, ulidTimeMs } from '../../../tsdb/block/ulid.ts'
-import { overlaps, spanOf } from '../../shared/losses.ts'
+import { overlaps } from '../../shared/losses.ts'
 import type { ListedBlock } from '../../shared/manifest-file.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../../shared/worker-protocol.ts'
 import { importKey, isForeign, shardOf } from '../block-owners.ts'
@@ -80,7 +81,7 @@ export class BlockDamage {
       'a file of a block is damaged: reads use another replica, or get a warning',
     )
     const { meta } = block
-    this.#addLoss(isForeign(meta) ? anyShard : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
+    this.#addLoss(isForeign(meta) ? anyShard : shardOf(meta), meta.ulid, rangeOf(meta), messageOf(thrown))
     this.#saveManifests()
     return true
   }
@@ -112,7 +113,7 @@ export class BlockDamage {
 
     // Blocks that could not be opened
     for (const [ulid, { meta, why }] of blocks.broken) {
-      if (meta !== null) this.#addLoss(meta.shard?.shard ?? anyShard, ulid, spanOf(meta), why)
+      if (meta !== null) this.#addLoss(meta.shard?.shard ?? anyShard, ulid, rangeOf(meta), why)
       else this.#addLoss(anyShard, ulid, this.#guessSpan(ulid), why)
     }
 
@@ -294,7 +295,7 @@ export class BlockDamage {
     return [...open, ...broken]
       .filter(({ meta }) => isForeign(meta))
       .map(({ meta, isDamaged }) => ({
-        ...spanOf(meta),
+        ...rangeOf(meta),
         key: importKey(meta),
         ulid: meta.ulid,
         bytes: blocks.get(meta.ulid)?.sizeBytes ?? 0,
@@ -326,7 +327,7 @@ export class BlockDamage {
   /** Whether the block's shard has yet to import samples of the block's time. */
   expectsImportInto(meta: BlockMeta): boolean {
     return this.#deps.manifests.losses.some(
-      (loss) => loss.isImport === true && loss.shard === meta.shard?.shard && overlaps(loss, spanOf(meta)),
+      (loss) => loss.isImport === true && loss.shard === meta.shard?.shard && overlaps(loss, rangeOf(meta)),
     )
   }
 

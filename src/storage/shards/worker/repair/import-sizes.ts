@@ -8,6 +8,7 @@ import type { ImportSizes } from '../../../../../protocols/bus/repair-messages.t
 import { modulusOf, shardOfHash } from '../../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../../core/base/steps.ts'
 import type { ShardId } from '../../../../core/model/ids.ts'
+import { hashOfLabels } from '../../../../core/model/label-bytes.ts'
 import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
 import { mergedFormat, newCompaction, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
@@ -18,7 +19,6 @@ import { mergedSeries } from '../../../tsdb/compact/merge.ts'
 import { mergedDescription, overlappingRuns } from '../../../tsdb/compact/plan.ts'
 import type { Measurement } from '../../shared/repair-operations.ts'
 import { byStart, importKey } from '../block-owners.ts'
-import { hashOfLabels } from '../foreign-blocks.ts'
 import type { WorkerState } from '../state.ts'
 import {
   hintsOfAdded,

@@ -7,10 +7,10 @@
 import type { Loss } from '../../../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
+import { rangeOf } from '../../../../core/base/time/closed-ranges.ts'
 import type { Cutoffs } from '../../../../core/model/retention/cutoffs.ts'
 import type { Disk } from '../../../../core/ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
-import { spanOf } from '../../shared/losses.ts'
 import {
   emptyManifest,
   loadManifest,
@@ -105,7 +105,7 @@ export class Manifests {
     const { blocks } = this.of(meta.shard.shard)
     if (blocks.some((block) => block.ulid === ulid)) return
     this.change(meta.shard.shard, {
-      blocks: [...blocks, { ulid, source: compaction.sources[0] ?? ulid, ...spanOf(meta) }],
+      blocks: [...blocks, { ulid, source: compaction.sources[0] ?? ulid, ...rangeOf(meta) }],
     })
   }
 

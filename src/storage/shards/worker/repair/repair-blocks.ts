@@ -5,6 +5,7 @@ import type { TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { smallest } from '../../../../core/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../../core/base/steps.ts'
+import { rangeOf } from '../../../../core/base/time/closed-ranges.ts'
 import type { Labels } from '../../../../core/model/labels.ts'
 import { cutoffFinder, type Cutoffs } from '../../../../core/model/retention/cutoffs.ts'
 import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
@@ -27,7 +28,7 @@ import { sampleCount } from '../../../tsdb/chunks/decode.ts'
 import { withoutDeleted } from '../../../tsdb/compact/merge-chunks.ts'
 import { mergedSeries } from '../../../tsdb/compact/merge.ts'
 import { writeReplacement } from '../../../tsdb/compact/replacement.ts'
-import { overlaps, spanOf } from '../../shared/losses.ts'
+import { overlaps } from '../../shared/losses.ts'
 import type { StoredLoss } from '../../shared/manifest-file.ts'
 import type { Extraction, Installation } from '../../shared/repair-operations.ts'
 import { importKey, isForeign } from '../block-owners.ts'
@@ -210,7 +211,7 @@ export function hintsOfAdded({ compaction }: WorkerState, { isImport }: Readonly
 }
 
 function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockReader[] {
-  return [...blocks.of(shard.id)].filter(({ meta }) => !isForeign(meta) && overlaps(spanOf(meta), span))
+  return [...blocks.of(shard.id)].filter(({ meta }) => !isForeign(meta) && overlaps(rangeOf(meta), span))
 }
 
 /** Returns a test for whether a series belongs to the shard. */

@@ -1,7 +1,7 @@
 // A storage worker's handlers for verification, repair and imports. ../../shared/repair-operations.ts describes each
 // operation.
 import type { ReplicaSummary } from '../../../../../protocols/bus/repair-messages.ts'
-import { spanOf } from '../../shared/losses.ts'
+import { rangeOf } from '../../../../core/base/time/closed-ranges.ts'
 import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
 import type { repairOperations } from '../../shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../shared/worker-protocol.ts'
@@ -122,7 +122,7 @@ function summaryOf({ blocks, manifests }: WorkerState, shard: Shard): ReplicaSum
   const metas = [...blocks.of(shard.id)].map(({ meta }) => meta).filter((meta) => !isForeign(meta))
   return {
     blocks: metas.map((meta) => ({
-      ...spanOf(meta),
+      ...rangeOf(meta),
       ulid: meta.ulid,
       samples: meta.stats.numSamples,
       tombstones: meta.stats.numTombstones,
