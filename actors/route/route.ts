@@ -9,6 +9,7 @@ import type { Pipeline } from '../../src/alerting/alertmanager/notifying/pipelin
 import { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'
 import type { Route } from '../../src/alerting/alertmanager/routing/route.ts'
 import { assert } from '../../src/core/base/assert.ts'
+import { pushTo } from '../../src/core/base/multi-map.ts'
 import { hourMs } from '../../src/core/base/time/units.ts'
 import { labelsKey } from '../../src/core/model/labels.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
@@ -85,9 +86,7 @@ export class RouteActor implements RouteWork {
 
     const isNewInGroup = entry.group.add(alert)
     if (!isNewInGroup) return
-    const joined = this.#joinedAlerts.get(entry)
-    if (joined === undefined) this.#joinedAlerts.set(entry, [alert])
-    else joined.push(alert)
+    pushTo(this.#joinedAlerts, entry, alert)
   }
 
   /** Records the alerts that `add` has added, and schedules the first flush of each new group. */

@@ -1,6 +1,7 @@
 // Matches subjects to the subscriptions of the embedded bus, and caches the results. As in NATS, patterns are
 // dot-separated words, in which `*` stands for one word and a final `>` for one or more.
 import { assert } from '../../src/core/base/assert.ts'
+import { pushTo } from '../../src/core/base/multi-map.ts'
 
 export type Listener<H> = {
   readonly pattern: string
@@ -55,11 +56,7 @@ export class Subjects<H> {
     for (const listener of this.#listeners) {
       if (!matches(listener.words, words)) continue
       if (listener.queue === null) plain.push(listener)
-      else {
-        const members = groups.get(listener.queue)
-        if (members === undefined) groups.set(listener.queue, [listener])
-        else members.push(listener)
-      }
+      else pushTo(groups, listener.queue, listener)
     }
     const queues = Array.from(groups.values(), (members) => ({ members, turn: this.#nextStartTurn++ }))
     const audience = { plain, queues }

@@ -9,6 +9,7 @@
 //   worker 0   a a │ c        response   header of a, a a, a │ header of b, b b │ header of c, c
 //   worker 1   a │ b b
 import { utf8Bytes } from '../../src/core/base/bytes.ts'
+import { pushTo } from '../../src/core/base/multi-map.ts'
 import type { Steps } from '../../src/core/base/steps.ts'
 import { counterReset, customBucketsSchema, type Histogram } from '../../src/core/model/histogram.ts'
 import {
@@ -64,10 +65,7 @@ export function* federationPartSteps(
     const histogram = histograms?.[i] ?? null
     // The text format has no native histograms
     if (histogram !== null && histogram.schema !== customBucketsSchema && format.kind === 'text') continue
-    const name = metricName(labels[i]!)
-    const series = seriesByName.get(name)
-    if (series === undefined) seriesByName.set(name, [i])
-    else series.push(i)
+    pushTo(seriesByName, metricName(labels[i]!), i)
   }
   // The name of a series without one is ''
   const nameless = seriesByName.get('')?.map((i) => labels[i]!) ?? []

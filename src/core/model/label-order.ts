@@ -1,5 +1,6 @@
 // Sorts many label sets, like a radix sort on their names and values: groups them by their first text, sorts the
 // groups, and continues within each group with the next text. Texts repeat, so only a few have to be compared.
+import { pushTo } from '../base/multi-map.ts'
 import { labelTexts } from './label-texts.ts'
 import { compareLabels, compareText, type Labels } from './labels.ts'
 
@@ -65,9 +66,7 @@ function sortRange(labels: readonly Labels[], rows: Int32Array, from: number, to
   for (let i = from; i < to; i++) {
     const row = rows[i]!
     const text = labels[row]![position]
-    const group = groups.get(text)
-    if (group === undefined) groups.set(text, [row])
-    else group.push(row)
+    pushTo(groups, text, row)
   }
   const texts: string[] = []
   for (const text of groups.keys()) if (text !== undefined) texts.push(text)

@@ -3,6 +3,7 @@
 //
 // A signature is an info series' name with its identifying labels. In the vector of info series, each value is the time
 // of the sample in seconds, so that the newest series wins if several have the same signature.
+import { pushTo } from '../../core/base/multi-map.ts'
 import {
   keyPart,
   labelsKey,
@@ -138,10 +139,7 @@ class InfoSeries {
         throw executionError(`this should be an info metric, with float samples: ${printLabels(labels)}`)
       const name = metricName(labels)
       names.add(name)
-      const key = signature(name, labels)
-      const rows = this.#bySignature.get(key)
-      if (rows === undefined) this.#bySignature.set(key, [i])
-      else rows.push(i)
+      pushTo(this.#bySignature, signature(name, labels), i)
     }
     this.#names = [...names]
     this.#checkClashes()

@@ -3,6 +3,7 @@
 // Source: thanos pkg/block/fetcher.go, DefaultDeduplicateFilter.
 //
 // A block's sources are kept as sorted hashes of their ULIDs.
+import { pushTo } from '../../core/base/multi-map.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 
@@ -21,11 +22,7 @@ export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock
         superseded.add(block)
         continue
       }
-      for (const source of sources) {
-        const others = blocksBySource.get(source)
-        if (others === undefined) blocksBySource.set(source, [block])
-        else others.push(block)
-      }
+      for (const source of sources) pushTo(blocksBySource, source, block)
     }
   }
   return blocks.filter((block) => !superseded.has(block))

@@ -19,13 +19,7 @@ export function remotePart(
   )
 
   // Two servers may have the same series
-  const byLabels = new Map<string, RemoteColumns[]>()
-  for (const part of served) {
-    const key = labelsKey(part.labels)
-    const parts = byLabels.get(key)
-    if (parts === undefined) byLabels.set(key, [part])
-    else parts.push(part)
-  }
+  const byLabels = Map.groupBy(served, ({ labels }) => labelsKey(labels))
 
   return {
     // A query's lower bound for local samples does not apply

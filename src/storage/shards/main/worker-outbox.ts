@@ -1,5 +1,6 @@
 // Batches the records for a storage worker, because a message between threads costs more than applying a record.
 // Records that nobody waits for are deferred for some seconds, or until a request needs them.
+import { pushTo } from '../../../core/base/multi-map.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
 import { hasDeletions } from '../../../../protocols/bus/write-batch.ts'
@@ -69,9 +70,7 @@ export class WorkerOutbox {
       })
     }
 
-    const records = this.#deferred.get(record.shard)
-    if (records === undefined) this.#deferred.set(record.shard, [record])
-    else records.push(record)
+    pushTo(this.#deferred, record.shard, record)
     this.#deferredBytes += record.bytes.length
     if (this.#deferredBytes > Math.min(deferredBytesMax, this.backlog.bytesMax)) this.sendAllDeferred()
   }

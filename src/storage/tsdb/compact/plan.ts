@@ -33,13 +33,7 @@ export function cutoffStepMs(ruleTimeMs: number, minRangeMs: number): number {
  * overlapping.
  */
 export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
-  const groups = new Map<string, BlockMeta[]>()
-  for (const meta of metas) {
-    const key = meta.shard === null ? '' : `${meta.shard.generation}/${meta.shard.shard}`
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [meta])
-    else group.push(meta)
-  }
+  const groups = Map.groupBy(metas, ({ shard }) => (shard === null ? '' : `${shard.generation}/${shard.shard}`))
   return [...groups.keys()].sort().map((key) => groups.get(key)!)
 }
 

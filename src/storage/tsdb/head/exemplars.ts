@@ -1,5 +1,6 @@
 // The newest exemplars of a storage worker, in a ring. When it is full, the oldest exemplar is dropped, whatever its
 // series.
+import { pushTo } from '../../../core/base/multi-map.ts'
 import { compareLabels, hasRepeatedName, labelsEqual, type Labels } from '../../../core/model/labels.ts'
 
 export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
@@ -139,9 +140,7 @@ export class ExemplarRing {
       if (entry === undefined || !wanted.has(entry.series)) continue
       const { exemplar } = entry
       if (exemplar.timeMs < startMs || exemplar.timeMs > endMs) continue
-      const list = out.get(entry.series)
-      if (list === undefined) out.set(entry.series, [exemplar])
-      else list.push(exemplar)
+      pushTo(out, entry.series, exemplar)
     }
     for (const list of out.values()) list.sort((a, b) => a.timeMs - b.timeMs)
     return out

@@ -5,6 +5,7 @@
 //                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
 import type { TLSSocket } from 'node:tls'
 import { PromhiveError } from '../../../base/errors.ts'
+import { pushTo } from '../../../base/multi-map.ts'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
 import type { BodyBuffer } from '../../body-buffer.ts'
 import type { Route } from './connect.ts'
@@ -136,9 +137,7 @@ export class ConnectionPool implements Http1Owner, Http2Owner {
     if (http2 !== null) socket.destroy()
     else {
       http2 = new Http2Connection(this, route, socket)
-      const others = this.#http2Connections.get(route.key)
-      if (others === undefined) this.#http2Connections.set(route.key, [http2])
-      else others.push(http2)
+      pushTo(this.#http2Connections, route.key, http2)
     }
     http2.start(exchange)
   }
