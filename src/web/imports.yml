@@ -7,5 +7,5 @@ api/alertmanager: [src/core/base, src/core/model, protocols, src/alerting/alertm
 api/pushgateway: [src/core/base, src/core/model, protocols, src/web/api/edge]
 login: [src/core/base, src/core/model, src/core/ports, src/core/schema, src/config, src/web/api/edge]
 dashboards: [src/core/base, src/core/ports, src/core/yaml, protocols/http, src/config/saved]
-# The browser knows the server only by its responses, and shares its units of time
-ui: [protocols/http, src/core/base/time/units.ts]
+# The browser knows the server only by its responses, and shares two small files that import nothing
+ui: [protocols/http, src/core/base/extremes.ts, src/core/base/time/units.ts]

@@ -1,4 +1,5 @@
 // The grid of a dashboard. The web application draws panels by these rules, and the server moves them by the same.
+import { clamp } from '../../../src/core/base/extremes.ts'
 
 export const gridColumns = 24
 export const gridHeightMax = 200
@@ -6,8 +7,6 @@ export const gridHeightMax = 200
 /** Moves a panel just above or below those that begin on the same line, so that `compacted` sorts it accordingly. */
 const halfLine = 0.5
 const newPanelHeight = 8
-
-const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))
 
 /** A panel's position and size. `x` and `width` count columns, and `y` and `height` count the lines of the grid. */
 export type Place = readonly [x: number, y: number, width: number, height: number]

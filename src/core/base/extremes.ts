@@ -14,3 +14,6 @@ export function largest(numbers: Iterable<number>): number {
   for (const number of numbers) result = Math.max(result, number)
   return result
 }
+
+/** The value, or the nearer limit if it is outside of them. */
+export const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))

@@ -6,11 +6,11 @@
 // `quantity` is what was compared: a gauge's `value`, a counter's `rate`, or a histogram's `mean`, its `observations`
 // per second or its `tail`, the share of observations above a bucket's bound.
 import { changeSentence, type Changes, type SeriesChange } from '../../../../protocols/http/changes.ts'
+import { smallest } from '../../../core/base/extremes.ts'
 import { equalMatchers, selectorText } from '../alerts/matchers.ts'
 import { withUnit } from '../dashboard/units.ts'
 import { Labels, MetricName } from '../design/labels.tsx'
 import type { Point } from '../graphs/columns.ts'
-import { smallest } from '../graphs/extremes.ts'
 import { Sparkline } from '../graphs/sparkline.tsx'
 import { unitOfMetric } from '../graphs/unit-of.ts'
 import { capitalized, clockText, countText, queryLink, shortNumber } from '../text.ts'

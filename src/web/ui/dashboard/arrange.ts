@@ -5,7 +5,7 @@
 // section for each copy of each row.
 import { compacted, gridColumns, type Place } from '../../../../protocols/http/dashboards/grid.ts'
 import type { PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
-import { largest } from '../graphs/extremes.ts'
+import { largest } from '../../../core/base/extremes.ts'
 import { isShown } from './conditions.ts'
 import { allValue, type Held, type Scope } from './variables/variables.ts'
 

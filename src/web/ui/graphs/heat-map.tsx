@@ -2,7 +2,7 @@
 // observations at that time.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { clamp, largest } from './extremes.ts'
+import { clamp, largest } from '../../../core/base/extremes.ts'
 import { boundsOf, columnsOf, decadesOf, quantileOf, type Column } from './histograms.ts'
 import type { Answered } from '../pages/query/query-answers.ts'
 import { shortNumber, timeText } from '../text.ts'

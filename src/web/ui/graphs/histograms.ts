@@ -1,6 +1,6 @@
 // Prepares native histograms for drawing.
 import type { WireHistogram, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
-import { largest, smallest } from './extremes.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
 import { shortNumber } from '../text.ts'
 
 /** One bucket at one time: a cell of the heat map. */

@@ -1,7 +1,7 @@
 // Draws lines over time with uPlot. Can also show a threshold, and shade the periods in which an alert was active.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { clamp, largest, smallest } from './extremes.ts'
+import { clamp, largest, smallest } from '../../../core/base/extremes.ts'
 import {
   axisFont,
   fitted,

@@ -1,12 +1,12 @@
 // A small graph with its last value, for lists. Its data is requested when it comes into view.
 import { useMemo } from 'preact/hooks'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { largest, smallest } from '../../../core/base/extremes.ts'
 import { useInView } from '../dashboard/in-view.ts'
 import { State } from '../design/state.tsx'
 import { callApi, gapsIn } from '../server/api.ts'
 import { useGaps, useLoadState } from '../server/load.ts'
 import { tickTexts } from '../text.ts'
-import { largest, smallest } from './extremes.ts'
 import { timesOfQuery, type SampledRange } from './sampled-range.ts'
 import styles from './small-graph.module.css'
 import { Sparkline } from './sparkline.tsx'

@@ -1,12 +1,12 @@
 // A line without axes. The pointer shows its values, and dragging zooms. Screen readers skip it, so a number must stand
 // beside it.
 import { useState } from 'preact/hooks'
+import { clamp, largest } from '../../../core/base/extremes.ts'
 import { classes } from '../design/classes.ts'
 import type { StateKind } from '../design/state.tsx'
 import { clockText } from '../text.ts'
 import { columnOf, type Point } from './columns.ts'
 import { announceDrag } from './dragged-range.ts'
-import { clamp, largest } from './extremes.ts'
 import type { SampledRange } from './sampled-range.ts'
 import styles from './sparkline.module.css'
 

@@ -1,6 +1,6 @@
 // Formats values with the units of their expressions.
+import { largest, smallest } from '../../../core/base/extremes.ts'
 import { shortNumber, tickTexts } from '../text.ts'
-import { largest, smallest } from './extremes.ts'
 import type * as UnitTexts from './unit-texts.ts'
 
 /** The code for formatting units. It is loaded on demand, while the server is asked for the first unit. */

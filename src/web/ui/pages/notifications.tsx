@@ -5,6 +5,7 @@
 import { BellOff, CircleCheck, X } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
+import { smallest } from '../../../core/base/extremes.ts'
 import {
   deliveries,
   fateOf,
@@ -21,7 +22,6 @@ import { Button } from '../design/button.tsx'
 import { Chips, Filter, Segments } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
 import { PageHeader } from '../design/page-header.tsx'
-import { smallest } from '../graphs/extremes.ts'
 import { go, serves, useAddress, useParameter } from '../navigation/address.ts'
 import { DeadReceivers, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { may } from '../server/caller.ts'

@@ -1,8 +1,8 @@
 // /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab,
 // g0.range_input, g0.end_input …; a panel with several expressions repeats g0.expr.
 import { Link, Plus } from 'lucide'
+import { largest } from '../../../core/base/extremes.ts'
 import { go, useAddress } from '../navigation/address.ts'
-import { largest } from '../graphs/extremes.ts'
 import { useLaterIf } from '../navigation/later.ts'
 import { Panel } from './query/query-panel.tsx'
 import { defaultRange, fixedRange, rangeValues, readRange, type PanelValues } from './query/query-range.ts'

@@ -2,7 +2,7 @@
 // report these states. If data is outdated, the style sheet dims the elements after the notice.
 import type { ComponentChildren } from 'preact'
 import { useCallback, useState } from 'preact/hooks'
-import { smallest } from '../graphs/extremes.ts'
+import { smallest } from '../../../core/base/extremes.ts'
 import { LoadReports, type Loaded } from '../server/load.ts'
 import { useOutage } from '../server/outage.ts'
 import { Button } from '../design/button.tsx'

@@ -5,7 +5,7 @@
 import { GripVertical, MoveDiagonal2, Pencil } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { gridColumns, gridHeightMax, type Place } from '../../../../../protocols/http/dashboards/grid.ts'
-import { largest, smallest } from '../../graphs/extremes.ts'
+import { clamp, largest, smallest } from '../../../../core/base/extremes.ts'
 import { Button } from '../../design/button.tsx'
 import type { Placed, Section } from '../arrange.ts'
 import styles from './editing-tools.module.css'
@@ -22,7 +22,6 @@ const sizeMin = 2
 const scrollEveryMs = 50
 
 type Grip = 'Move' | 'Resize'
-const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))
 
 /** The place after a move or resize by `right` columns and `down` lines, kept within the grid. */
 function placeAfter([x, y, width, height]: Place, grip: Grip, right: number, down: number): Place {

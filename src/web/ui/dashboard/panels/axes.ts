@@ -3,9 +3,9 @@
 //
 // The results are options for uPlot, which draws the plots. `isRelative` marks a time range that moves with the clock.
 import type uPlot from 'uplot'
+import { clamp, largest } from '../../../../core/base/extremes.ts'
 import { dayMs } from '../../../../core/base/time/units.ts'
 import { axisFont, timeTicks } from '../../graphs/canvas.ts'
-import { clamp, largest } from '../../graphs/extremes.ts'
 import { tickSteps } from '../../graphs/ticks.ts'
 import { axisTexts, type Lines } from './lines.ts'
 import type { Shown } from '../queries.ts'

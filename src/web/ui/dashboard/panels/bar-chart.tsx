@@ -7,8 +7,8 @@
 // entry in `visibleSeries.times`.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
+import { largest } from '../../../../core/base/extremes.ts'
 import { fitted } from '../../graphs/canvas.ts'
-import { largest } from '../../graphs/extremes.ts'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
 import { later } from '../later.tsx'
 import { usePageColors, type PageColors } from '../theme-colors.ts'

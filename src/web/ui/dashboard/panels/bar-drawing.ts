@@ -6,8 +6,8 @@
 // A line's `values` are the original numbers, and its `column` has the heights after stacking. `below` is the index of
 // the line on which it is stacked. If there is none, it is -1, so `lines[below]` is undefined.
 import type uPlot from 'uplot'
+import { clamp } from '../../../../core/base/extremes.ts'
 import { axisFont, inCanvasPixels } from '../../graphs/canvas.ts'
-import { clamp } from '../../graphs/extremes.ts'
 import { ratios, visible } from '../colors.ts'
 import { rangeOf, shownValue } from '../fields.ts'
 import type { PageColors } from '../theme-colors.ts'

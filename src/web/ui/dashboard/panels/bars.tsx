@@ -2,7 +2,7 @@
 //
 // A "single" is one value to show: a reduced series, or a cell of a table. Its `item` is that series or column with its
 // display settings.
-import { clamp, largest } from '../../graphs/extremes.ts'
+import { clamp, largest } from '../../../../core/base/extremes.ts'
 import { palettes, ratios, visible } from '../colors.ts'
 import { hasOwnName, rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
 import { dataLinksFor, Linked, type Linking } from './data-links.tsx'

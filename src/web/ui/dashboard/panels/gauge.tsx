@@ -3,7 +3,7 @@
 // A "single" is one value to show: a reduced series, or a cell of a table. A share is a position on the scale, from 0
 // to 1.
 import type { FieldData } from '../../../../../protocols/http/dashboards/dashboards.ts'
-import { clamp, largest } from '../../graphs/extremes.ts'
+import { clamp, largest } from '../../../../core/base/extremes.ts'
 import { ratios, visible } from '../colors.ts'
 import { shownValue, singlesOf, type Range, type Single } from '../fields.ts'
 import { layOutCompactCells, heightOnPhone, nameWithin, useSize } from './cells.ts'

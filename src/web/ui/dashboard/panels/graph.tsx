@@ -4,9 +4,9 @@
 // `i + 1`. Marks are events such as restarts. `shown` is the time range, and `linking` opens the data links of a value.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
+import { clamp } from '../../../../core/base/extremes.ts'
 import { timeText } from '../../text.ts'
 import { fitted, hiddenCursor, inCanvasPixels, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
-import { clamp } from '../../graphs/extremes.ts'
 import { axesOfLines, plotHeightPx, pointerOf, rightSide, sharedCursor, timeAxis } from './axes.ts'
 import { dataLinksFor } from './data-links.tsx'
 import { Exemplars, type ExemplarPlot } from './exemplars.tsx'

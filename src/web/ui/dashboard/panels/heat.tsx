@@ -4,7 +4,7 @@
 // from `i` to `i + 1` on the y axis, whatever the bounds (`edges`) of its bucket are.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { clamp, largest } from '../../graphs/extremes.ts'
+import { clamp, largest } from '../../../../core/base/extremes.ts'
 import { drawCells, fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
 import { timeText } from '../../text.ts'
 import { plotHeightPx, pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'

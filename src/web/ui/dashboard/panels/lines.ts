@@ -4,7 +4,7 @@
 // continues.
 import type uPlot from 'uplot'
 import type { FieldData } from '../../../../../protocols/http/dashboards/dashboards.ts'
-import { largest, smallest } from '../../graphs/extremes.ts'
+import { largest, smallest } from '../../../../core/base/extremes.ts'
 import { durationTicks } from '../../graphs/ticks.ts'
 import type { Theme } from '../colors.ts'
 import { colorFor, rangeOf, type Item } from '../fields.ts'

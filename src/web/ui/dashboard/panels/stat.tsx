@@ -4,8 +4,8 @@
 // font size at which the longest text fits. As in Grafana, `colorMode` colours the value or the background, `graphMode`
 // switches the small graph, and `textMode` chooses between value, name, both and none.
 import { Link } from 'lucide'
+import { largest } from '../../../../core/base/extremes.ts'
 import { Icon } from '../../design/icon.tsx'
-import { largest } from '../../graphs/extremes.ts'
 import { hasOwnName, rangesOf, shownValue, singlesOf } from '../fields.ts'
 import { inkOn, ratios, visible } from '../colors.ts'
 import { layOutCompactCells, fittingFontPx, heightOnPhone, nameWithin, textWidthPx, useSize } from './cells.ts'

@@ -1,7 +1,7 @@
 // Draws the thresholds of a graph: as lines, as coloured areas between them, or both.
 import type uPlot from 'uplot'
+import { clamp } from '../../../../core/base/extremes.ts'
 import { inCanvasPixels } from '../../graphs/canvas.ts'
-import { clamp } from '../../graphs/extremes.ts'
 import { ratios, visible } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'
 import type { Line } from './lines.ts'

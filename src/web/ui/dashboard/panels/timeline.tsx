@@ -1,11 +1,11 @@
 // Shows states over time, with a row for each series. Consecutive values that look the same become one span.
 import { useMemo, useState } from 'preact/hooks'
+import { clamp } from '../../../../core/base/extremes.ts'
 import { minuteMs } from '../../../../core/base/time/units.ts'
 import { inkOn, type Theme } from '../colors.ts'
 import { isTransparent, rangeOf, shownValue, type Item } from '../fields.ts'
 import styles from './panel-timeline.module.css'
 import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
-import { clamp } from '../../graphs/extremes.ts'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { clockText, timeText } from '../../text.ts'

@@ -5,8 +5,8 @@ import type {
   ClusterStatus,
   ReplicaStatus,
 } from '../../../../../protocols/http/cluster-responses.ts'
+import { largest } from '../../../../core/base/extremes.ts'
 import type { StateKind } from '../../design/state.tsx'
-import { largest } from '../../graphs/extremes.ts'
 import { countText } from '../../text.ts'
 
 /**

@@ -2,7 +2,7 @@
 // also finds machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
 import type { WireSample } from '../../../../../protocols/http/prometheus-responses.ts'
 import { diskFullness } from '../../../../../protocols/http/disk-fullness.ts'
-import { largest } from '../../graphs/extremes.ts'
+import { largest } from '../../../../core/base/extremes.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { commonLabels, type LabelSet } from '../../text.ts'
 import type { Row } from '../alerts/alert-rows.ts'

@@ -1,9 +1,9 @@
 // Says how much a silence would have suppressed in the last week.
 import type { DecisionsResponse } from '../../../../../protocols/http/decision-responses.ts'
 import type { NotificationCount } from '../../../../../protocols/http/incidents.ts'
+import { largest } from '../../../../core/base/extremes.ts'
 import { weekMs } from '../../../../core/base/time/units.ts'
 import { matcherText, selectorText, type Matcher } from '../../alerts/matchers.ts'
-import { largest } from '../../graphs/extremes.ts'
 import { incidentsApi } from '../../incidents/incident-text.ts'
 import { serves } from '../../navigation/address.ts'
 import { callApi } from '../../server/api.ts'

@@ -3,9 +3,9 @@
 // Each bar is a period: one block, or several that overlap or were merged for display.
 import { useState } from 'preact/hooks'
 import type { BlockPeriod, StorageData } from '../../../../../protocols/http/storage-responses.ts'
+import { largest } from '../../../../core/base/extremes.ts'
 import { dayMs, hourMs } from '../../../../core/base/time/units.ts'
 import { classes } from '../../design/classes.ts'
-import { largest } from '../../graphs/extremes.ts'
 import { bytesText } from '../../parts/bytes-text.ts'
 import { clockText, timeText } from '../../text.ts'
 import styles from './disk-usage.module.css'

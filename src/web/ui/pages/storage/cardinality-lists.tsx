@@ -2,9 +2,9 @@
 //
 // A scope restricts the page to the series of a job, of a metric, or with a label. '' means no restriction.
 import type { ComponentChildren } from 'preact'
+import { largest } from '../../../../core/base/extremes.ts'
 import { Table } from '../../design/table.tsx'
 import { Long, MetricName } from '../../design/labels.tsx'
-import { largest } from '../../graphs/extremes.ts'
 import { useFirst } from '../../parts/fold-card.tsx'
 import { ShareBar } from '../../parts/share-bar.tsx'
 import { countText } from '../../text.ts'
