@@ -19,6 +19,7 @@ import type { Greetings } from './greetings.ts'
 import { nextGeneration } from './new-generation.ts'
 import type { HiveMember } from './ports.ts'
 import type { Roster } from './roster.ts'
+import { namesOf } from './secret-steps.ts'
 import { prepareMsMax } from './timers.ts'
 
 export type ChangeDependencies = Readonly<{
@@ -32,7 +33,6 @@ export type ChangeDependencies = Readonly<{
 /** This node's progress in saving the records of the old logs to disk, before it adopts the generation `id`. */
 type RecordSaving = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
 
-const joinNames = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
 const isMember = (table: ClusterTable, node: NodeId): boolean => nodeOf(table, node)?.state === 'member'
 
 export class ServerChanges {
@@ -67,14 +67,14 @@ export class ServerChanges {
     const { nodes, nats: generationInTable } = member.table()
 
     const isMoving = generationInTable?.id !== generation.id || member.awaitsTable() || this.#isSwitching
-    if (isMoving) return `NATS is starting on ${joinNames((this.#announced ?? generation).servers)}`
+    if (isMoving) return `NATS is starting on ${namesOf((this.#announced ?? generation).servers)}`
 
     if (!needsNewServers(nodes, generation)) return null
     const hasEnoughAbleNodes = chooseServers(nodes, generation, this.#canRunNats) !== null
     if (hasEnoughAbleNodes) return 'NATS will move when all replicas are in sync'
 
     const unableMembers = nodes.filter(({ number, state }) => state === 'member' && !this.#canRunNats(number))
-    return `NATS waits for ${joinNames(unableMembers)} before it moves`
+    return `NATS waits for ${namesOf(unableMembers)} before it moves`
   }
 
   /** Advances an announced change, and on the planner announces one that is due. Throws UNAVAILABLE. */

@@ -10,7 +10,7 @@ import type { Chores } from './chores.ts'
 import type { Greetings } from './greetings.ts'
 import type { HiveMember } from './ports.ts'
 import type { Roster } from './roster.ts'
-import { conflictAdvice } from './secret-steps.ts'
+import { conflictAdvice, namesOf } from './secret-steps.ts'
 import type { SecretWatch } from './secret-watch.ts'
 import type { ServerChanges } from './server-changes.ts'
 
@@ -29,8 +29,6 @@ const alertmanagerDigests = [
   ['routesDigest', 'configurations'],
   ['routeVariablesDigest', 'variables in the configuration'],
 ] as const
-
-const joinNames = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
 
 export function managedStatus(status: ClusterStatus, deps: StatusDependencies): ClusterStatus {
   const { generation } = deps.roster
@@ -64,13 +62,13 @@ function* collectWarnings(status: ClusterStatus, deps: StatusDependencies): Iter
     const byDigest = Map.groupBy(nodes, ({ number }) => greetings.latestFrom(number)?.[digest] ?? '')
     // Nodes that do not respond, or have nothing to compare, are left out
     byDigest.delete('')
-    const groups = Array.from(byDigest.values(), joinNames)
+    const groups = Array.from(byDigest.values(), namesOf)
     if (groups.length > 1) yield `These nodes have different ${description} of the Alertmanager: ${groups.join(' | ')}`
   }
 
   const withOtherSecret = nodes.filter(({ number }) => greetings.hasOtherSecret(number))
   if (withOtherSecret.length > 0)
-    yield `These nodes have another secret than this one: ${joinNames(withOtherSecret)}. ${conflictAdvice(secrets?.secretsOf(nodes) ?? [])}`
+    yield `These nodes have another secret than this one: ${namesOf(withOtherSecret)}. ${conflictAdvice(secrets?.secretsOf(nodes) ?? [])}`
 
   const unresponsiveServers = nodes.filter(
     ({ number }) => runsNats(roster.generation, number) && greetings.latestFrom(number) === undefined,

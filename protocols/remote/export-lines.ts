@@ -4,6 +4,7 @@
 //
 // `null` is a staleness marker, the only NaN that VictoriaMetrics stores. Series come in any order, and a long one has
 // several lines. The numbers are read from the bytes, because JSON.parse would make an object for each of them.
+import { hasBytesAt } from '../../src/core/base/bytes.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { compareText, labelsFromObject, type Labels } from '../../src/core/model/labels.ts'
 import { parseGoFloat } from '../../src/core/model/number-text.ts'
@@ -69,11 +70,6 @@ function readLine(bytes: Buffer, start: number, end: number, columns: SampleColu
 function invalidLine(bytes: Buffer, start: number, end: number): PromhiveError {
   const text = bytes.toString('utf8', start, Math.min(end, start + quotedBytesMax))
   return new PromhiveError('DECODE', `the export has a line that is not a series: ${text}`)
-}
-
-function hasBytesAt(bytes: Buffer, offset: number, expected: Buffer): boolean {
-  for (let i = 0; i < expected.length; i++) if (bytes[offset + i] !== expected[i]) return false
-  return true
 }
 
 /** Matches a JSON object whose keys and values are all non-empty strings without escapes. */

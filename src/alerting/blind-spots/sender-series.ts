@@ -1,6 +1,7 @@
 // The series that show that a sender is alive: `up` for each target of an agent, and `target_info` for OTLP. The
 // instances of an OTLP service come and go, so all series of its job stand for one sender.
 // A sender that stops is listed as a blind spot of the kind `silent-sender`. A `Subject` identifies it in that list.
+import { hasBytesAt } from '../../core/base/bytes.ts'
 import { decodeLabels, labelBytes, labelEnd } from '../../core/model/label-bytes.ts'
 import {
   labelValue,
@@ -60,9 +61,4 @@ export function senderSeries(bytes: Uint8Array): Labels | null {
     offset = labelEnd(bytes, offset)
   }
   return null
-}
-
-function hasBytesAt(bytes: Uint8Array, offset: number, part: Uint8Array): boolean {
-  for (let i = 0; i < part.length; i++) if (bytes[offset + i] !== part[i]) return false
-  return true
 }

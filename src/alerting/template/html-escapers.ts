@@ -1,7 +1,7 @@
 // Escapes values for the different positions in an HTML document.
 // Source: Go's html/template (html.go, js.go, css.go, url.go).
 import { utf8Bytes } from '../../core/base/bytes.ts'
-import { escapeHtml, unicodeEscape } from '../../core/base/escapes.ts'
+import { escapeHtml, percentEncode, unicodeEscape } from '../../core/base/escapes.ts'
 import { textOfArguments } from './escape-text.ts'
 import { attrContent } from './html-attributes.ts'
 import { contextAfter, tagStart, textContext } from './html-context.ts'
@@ -102,10 +102,6 @@ export const escapers: Readonly<Record<EscaperName, (value: unknown) => string>>
 const cssSpecialChars = /[\0\t\n\f\r"&'()+/:;<>\\{}]/g
 const hexDigitOrSpace = /[0-9a-fA-F\t\n\f\r ]/
 const unsafeInCssValue = /[\0"'()/;@[\\\]`{}<>]|--/
-
-function percentEncode(char: string): string {
-  return `%${char.charCodeAt(0).toString(16).toUpperCase()}`
-}
 
 /** The kind of content as which a value is marked safe, for example by `safeHtml`; null for an ordinary value. */
 function safeKind(value: unknown): SafeKind | null {

@@ -1,8 +1,6 @@
 // Escapes control characters in text for a terminal. Labels, annotations and comments come from outside, and could
 // otherwise rewrite the screen or set the clipboard. Also formats sizes.
-
-/** Escapes a character as `\uXXXX`, which is also valid inside a JSON string. */
-const unicodeEscape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+import { unicodeEscape } from '../../core/base/escapes.ts'
 
 /** Escapes text that must stay on one line, such as a table cell. Tabs and line ends become spaces. */
 export const oneLine = (text: string): string => text.replace(/[\t\r\n]/g, ' ').replace(/\p{Cc}/gu, unicodeEscape)

@@ -19,6 +19,11 @@ export function utf8Length(text: string): number {
   return Buffer.byteLength(text)
 }
 
+export function hasBytesAt(bytes: Uint8Array, offset: number, expected: Uint8Array): boolean {
+  for (let i = 0; i < expected.length; i++) if (bytes[offset + i] !== expected[i]) return false
+  return true
+}
+
 export function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
 }

@@ -6,12 +6,15 @@ export const unicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).
 /** Escapes what Go's encoder escapes in addition to `JSON.stringify`, so that the JSON is safe inside HTML. */
 export const escapeJson = (json: string): string => json.replace(/[<>&\u2028\u2029]/g, unicodeEscape)
 
+/** One printable ASCII character as `%XX`. */
+export const percentEncode = (char: string): string => `%${char.charCodeAt(0).toString(16).toUpperCase()}`
+
 /** Like Go's `url.QueryEscape`. */
 export function escapeQuery(text: string): string {
   if (/^[\w.-]*$/.test(text)) return text
   // Unlike `encodeURIComponent`, Go also escapes five punctuation marks, and writes a space as `+`
   return encodeURIComponent(text.toWellFormed())
-    .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+    .replace(/[!'()*]/g, percentEncode)
     .replaceAll('%20', '+')
 }
 

@@ -2,7 +2,7 @@
 // the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
 import { fnv1a } from '../../core/model/label-bytes.ts'
-import { escapeQuery } from '../../core/base/escapes.ts'
+import { escapeQuery, percentEncode } from '../../core/base/escapes.ts'
 import {
   compareText,
   labelsFrom,
@@ -220,10 +220,6 @@ function escapePath(text: string): string {
   return encodeURIComponent(text.toWellFormed())
     .replace(/[!'()*]/g, percentEncode)
     .replace(/%(24|26|2B|2C|2F|3A|3B|3D|40)/g, decodeURIComponent)
-}
-
-function percentEncode(char: string): string {
-  return `%${char.charCodeAt(0).toString(16).toUpperCase()}`
 }
 
 /** The hash of the parts' UTF-8. */

@@ -8,6 +8,7 @@ import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } fro
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { unicodeEscape } from '../../core/base/escapes.ts'
 import { isShortage, unlessAbsent } from '../../core/base/file-errors.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { isLegacyLabelName, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
@@ -267,8 +268,7 @@ function targetFileText({ address, labels }: NewTarget): string {
 
 /** JSON leaves some characters unescaped that YAML refuses, or takes for line ends. */
 function quoted(text: string): string {
-  const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
-  return JSON.stringify(text).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, escape)
+  return JSON.stringify(text).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, unicodeEscape)
 }
 
 type WriteOptions = Readonly<{ overwrites: boolean; permissions?: Permissions }>

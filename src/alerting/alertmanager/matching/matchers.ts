@@ -98,7 +98,7 @@ export function isLabelName(name: string, mode: MatcherMode): boolean {
   return mode === 'classic' ? isLegacyLabelName(name) : isUtf8Name(name)
 }
 
-function sameMatcher(a: Matcher, b: Matcher): boolean {
+export function sameMatcher(a: Matcher, b: Matcher): boolean {
   return a.name === b.name && a.kind === b.kind && a.value === b.value
 }
 

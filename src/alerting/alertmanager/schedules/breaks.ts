@@ -4,6 +4,7 @@
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
+import { sameMatcher } from '../matching/matchers.ts'
 import type { Route } from '../routing/route.ts'
 import { listedValues } from '../silence-tenants.ts'
 
@@ -74,7 +75,7 @@ function reachedRoutes(route: Route, matchers: readonly Matcher[], isParentSelec
 /** The outcome for each matcher of a route. */
 function matcherOutcomes(route: Route, matchers: readonly Matcher[]): Outcome[] {
   return route.matchers.map((routeMatcher) => {
-    if (matchers.some((matcher) => areEqual(matcher, routeMatcher))) return 'always'
+    if (matchers.some((matcher) => sameMatcher(matcher, routeMatcher))) return 'always'
     const values = listedValues(matchers, routeMatcher.name)
     if (values === null) return 'unknown'
     const passing = values.filter((value) => routeMatcher.matches(value))
@@ -82,5 +83,3 @@ function matcherOutcomes(route: Route, matchers: readonly Matcher[]): Outcome[] 
     return passing.length === values.length ? 'always' : 'sometimes'
   })
 }
-
-const areEqual = (a: Matcher, b: Matcher): boolean => a.name === b.name && a.kind === b.kind && a.value === b.value

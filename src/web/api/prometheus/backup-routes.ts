@@ -6,14 +6,8 @@ import type { Form } from '../edge/form.ts'
 import type { Handler, Route } from '../edge/routes.ts'
 import type { AdminBackend } from './admin-routes.ts'
 import type { Edge } from './backend.ts'
-import { invalidParameter } from './parameters.ts'
+import { invalidParameter, isParameterTrue } from './parameters.ts'
 import { requiredParameter } from './target-routes.ts'
-
-function isParameterTrue(form: Form, name: string): boolean {
-  const value = form.first(name)
-  if (!['', 'true', 'false'].includes(value)) throw invalidParameter(name, 'it must be true or false')
-  return value === 'true'
-}
 
 type Operation = Readonly<{
   method: string

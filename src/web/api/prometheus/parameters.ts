@@ -124,6 +124,13 @@ export function parseBoolean(text: string): boolean | null {
   return null
 }
 
+/** A parameter of Promhive's own routes that is `true`, `false` or absent. */
+export function isParameterTrue(form: Form, name: string): boolean {
+  const value = form.first(name)
+  if (!['', 'true', 'false'].includes(value)) throw invalidParameter(name, 'it must be true or false')
+  return value === 'true'
+}
+
 /**
  * Thanos' parameter partial_response: whether the response may omit samples that are currently unavailable.
  * @param isAllowedByDefault the operator's choice. It does not apply to responses that cannot carry a warning.

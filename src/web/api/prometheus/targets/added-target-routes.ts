@@ -16,7 +16,7 @@ import { success } from '../../edge/envelope.ts'
 import { badRequest, type Form } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { documentText } from '../../edge/saved-documents.ts'
-import { invalidParameter } from '../parameters.ts'
+import { isParameterTrue } from '../parameters.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import { requiredParameter } from '../target-routes.ts'
 
@@ -73,7 +73,7 @@ export function addedTargetRoutes({ backend: { targetEditing } }: Edge): Route[]
       editing.add(await readSaveRequest(request), request.signal),
     ),
     route('PUT', addedTargetsPath, async (editing, request) => {
-      const change = { ...(await readSaveRequest(request)), renewsToken: isSet(request.form, 'renew_token') }
+      const change = { ...(await readSaveRequest(request)), renewsToken: isParameterTrue(request.form, 'renew_token') }
       return editing.change(referenceIn(request.form), change, request.signal)
     }),
     route('DELETE', addedTargetsPath, async (editing, { form, audited }) => {
@@ -100,14 +100,8 @@ const referenceIn = (form: Form): TargetReference => ({
   version: form.first('version'),
 })
 
-function isSet(form: Form, name: string): boolean {
-  const value = form.first(name)
-  if (!['', 'true', 'false'].includes(value)) throw invalidParameter(name, 'it must be true or false')
-  return value === 'true'
-}
-
 async function readSaveRequest(request: ApiRequest): Promise<SaveRequest> {
-  return { settings: await readSettings(request), isForced: isSet(request.form, 'force') }
+  return { settings: await readSettings(request), isForced: isParameterTrue(request.form, 'force') }
 }
 
 /** Reads the body, and notes it for the audit log. */
