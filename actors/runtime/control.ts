@@ -1,5 +1,5 @@
 // Sends and handles typed requests over the bus. A node handles a bounded number at a time; each request has a
-// deadline, and all are counted. A node sends requests to itself in the same way as to another node.
+// deadline, and all are counted. A node handles its own requests in the same way as those of another node.
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { limits } from '../../src/core/base/limits.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -78,15 +78,15 @@ export class ControlPlane {
   }
 
   /**
-   * Sends a request to a node, by default this one. Rejects with the handler's error, with UNAVAILABLE if no node is
-   * listening, or with QUERY_TIMEOUT after the deadline.
+   * Sends a request to this node. Rejects with the handler's error, with UNAVAILABLE if no handler is listening, or
+   * with QUERY_TIMEOUT after the deadline.
    */
-  request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
-    return sendRequest(this.#deps.bus, subjectOf(node, channel), request, deadlineMs)
+  request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs): Promise<A> {
+    return sendRequest(this.#deps.bus, subjectOf(this.node, channel), request, deadlineMs)
   }
 
-  /** Sends a message to a node without waiting for a response. */
-  notify<Q>(channel: Channel<Q, null>, message: Q, node = this.node): void {
-    notify(this.#deps.bus, subjectOf(node, channel), message)
+  /** Sends a message to this node without waiting for a response. */
+  notify<Q>(channel: Channel<Q, null>, message: Q): void {
+    notify(this.#deps.bus, subjectOf(this.node, channel), message)
   }
 }

@@ -24,8 +24,6 @@ import {
 import { ShardIndex, type Segment } from './log-index.ts'
 import { scanSegment, type ScanEvents } from './log-scan.ts'
 
-export type LogProgress = Readonly<{ firstSegment: number; lastSegment: number; currentSegment: number }>
-
 export type OpenedLog = {
   segments: Segment[]
   shards: Map<number, ShardIndex>
@@ -41,18 +39,13 @@ export type OpenedLog = {
  * Opens the log for writing, and removes the incomplete files and writes that a crash has left.
  * @param pause is awaited regularly, so that other work can run.
  */
-export async function openLog(
-  disk: Disk,
-  directory: string,
-  pause: () => Promise<void>,
-  onProgress: (progress: LogProgress) => void,
-): Promise<OpenedLog> {
+export async function openLog(disk: Disk, directory: string, pause: () => Promise<void>): Promise<OpenedLog> {
   const numbers = segmentNumbers(disk, directory)
   for (const number of await takeUnfinished(disk, directory, numbers, pause)) {
     disk.remove(`${directory}/${segmentName(number)}`)
     disk.syncDirectory(directory)
   }
-  const opened = await indexSegments(disk, directory, numbers, { mode: 'append', pause, onProgress })
+  const opened = await indexSegments(disk, directory, numbers, { mode: 'append', pause })
   const lastSegment = opened.segments.at(-1)
   if (lastSegment !== undefined && opened.tornBytes > 0) {
     lastSegment.file.truncate(lastSegment.size)
@@ -68,7 +61,7 @@ export async function openLog(
 export async function viewLog(disk: Disk, directory: string, pause: () => Promise<void>): Promise<OpenedLog> {
   const numbers = segmentNumbers(disk, directory)
   await takeUnfinished(disk, directory, numbers, pause)
-  return indexSegments(disk, directory, numbers, { mode: 'read', pause, onProgress: () => {} })
+  return indexSegments(disk, directory, numbers, { mode: 'read', pause })
 }
 
 /** Numbers of the segments in a directory, ascending. */
@@ -80,22 +73,17 @@ function segmentNumbers(disk: Disk, directory: string): number[] {
     .sort((a, b) => a - b)
 }
 
-type IndexOptions = Readonly<{
-  mode: 'read' | 'append'
-  pause: () => Promise<void>
-  onProgress: (progress: LogProgress) => void
-}>
+type IndexOptions = Readonly<{ mode: 'read' | 'append'; pause: () => Promise<void> }>
 
 async function indexSegments(
   disk: Disk,
   directory: string,
   numbers: readonly number[],
-  { mode, pause, onProgress }: IndexOptions,
+  { mode, pause }: IndexOptions,
 ): Promise<OpenedLog> {
   const opened: OpenedLog = { segments: [], shards: new Map(), batch: 0, damage: [], tornBytes: 0 }
   try {
     for (const [i, number] of numbers.entries()) {
-      onProgress({ firstSegment: numbers[0]!, lastSegment: numbers.at(-1)!, currentSegment: number })
       const path = `${directory}/${segmentName(number)}`
       const file = disk.open(path, mode)
       const head = readAt(file, 0, segmentHeadBytes)

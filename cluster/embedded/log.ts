@@ -33,7 +33,7 @@ import {
   tableShard,
 } from './log-format.ts'
 import type { Segment, ShardIndex } from './log-index.ts'
-import { openLog, shardIndex, type LogProgress, type OpenedLog } from './log-open.ts'
+import { openLog, shardIndex, type OpenedLog } from './log-open.ts'
 import { packRecord, type LogCompression } from './log-packing.ts'
 import { LogReader } from './log-read.ts'
 
@@ -44,8 +44,6 @@ export type EmbeddedLogOptions = Readonly<{
   segmentBytes?: number
   /** How records are compressed. Default: only those with the names of many series. */
   compression?: LogCompression
-  /** Called while the log is opened. */
-  onProgress?: (progress: LogProgress) => void
   /** Called after every commit with its duration and its number of records. `nowMs` must be given, too. */
   onCommit?: (durationMs: number, records: number) => void
   nowMs?: () => number
@@ -115,7 +113,7 @@ export async function openEmbeddedLog(options: EmbeddedLogOptions): Promise<Embe
   const { disk, directory } = options
   const pause = options.pause ?? (() => Promise.resolve())
   makeDurableDirectory(disk, directory)
-  const opened = await openLog(disk, directory, pause, options.onProgress ?? (() => {}))
+  const opened = await openLog(disk, directory, pause)
   return new DiskLog(options, opened, pause)
 }
 

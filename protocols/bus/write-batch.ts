@@ -268,16 +268,15 @@ export class WriteBatchBuilder {
 
   /** @param createdUs when the series was created, if it is new. This orders series over all shards and nodes. */
   announce(ref: number, labelBytes: Uint8Array, createdUs = 0): void {
-    this.announceRange(ref, viewOf(labelBytes), 0, labelBytes.length, createdUs)
+    this.announceRange(ref, viewOf(labelBytes), labelBytes.length, createdUs)
   }
 
-  /** Like `announce`, for the label bytes [from, to) of a view. */
-  announceRange(ref: number, labels: DataView, from: number, to: number, createdUs: number): void {
+  /** Like `announce`, for the first `length` bytes of a view. */
+  announceRange(ref: number, labels: DataView, length: number, createdUs: number): void {
     const last = this.#lastLabels
-    const length = to - from
     const sharedBytesMax = Math.min(length, last.length)
-    const prefix = commonPrefix(last.view, 0, labels, from, sharedBytesMax)
-    const suffix = commonSuffix(last.view, last.length, labels, to, sharedBytesMax - prefix)
+    const prefix = commonPrefix(last.view, 0, labels, 0, sharedBytesMax)
+    const suffix = commonSuffix(last.view, last.length, labels, length, sharedBytesMax - prefix)
 
     const out = this.#announcements
     out.varint(ref - this.#lastRef - 1)
@@ -285,12 +284,12 @@ export class WriteBatchBuilder {
     out.uvarint(prefix)
     out.uvarint(suffix)
     out.uvarint(length - prefix - suffix)
-    out.range(labels, from + prefix, to - suffix)
+    out.range(labels, prefix, length - suffix)
     this.#lastRef = ref
     this.#lastCreatedUs = createdUs
     // Keep these labels for the next announcement. The common prefix is already in place.
     last.length = prefix
-    last.range(labels, from + prefix, to)
+    last.range(labels, prefix, length)
   }
 
   #clearAnnouncements(): void {

@@ -35,14 +35,8 @@ export class Annotations {
    * Annotations by their text, in the order in which they first occurred. They are plain data and may be sent to
    * another thread.
    */
-  readonly entries: Annotation[]
-  readonly #byText: Map<string, Annotation>
-
-  constructor(entries: readonly Annotation[] = []) {
-    this.entries = []
-    this.#byText = new Map()
-    for (const entry of entries) this.add(entry)
-  }
+  readonly entries: Annotation[] = []
+  readonly #byText = new Map<string, Annotation>()
 
   add(annotation: Annotation): void {
     const existing = this.#byText.get(annotation.text)

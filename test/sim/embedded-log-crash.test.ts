@@ -271,19 +271,11 @@ it('followers that are level get the very bytes that were appended', async () =>
   expect(seen[0]).toBe(record)
 })
 
-it('tells how far opening is', async () => {
+it('reports its size and its segments', async () => {
   const disk = simulatedDisk(seededRng(1))
   const log = await open(disk)
   for (let i = 0; i < 50; i++) await log.append(1, new Uint8Array(2000), { publisher: 1, sequence: i })
   const { firstSegment, lastSegment, bytes } = log.size()
   expect([firstSegment, lastSegment > 3, bytes > 100_000]).toEqual([1, true, true])
   await log.close()
-  const seen: number[] = []
-  await openEmbeddedLog({
-    disk,
-    directory: '/wal',
-    segmentBytes,
-    onProgress: (p) => seen.push(p.currentSegment, p.lastSegment),
-  })
-  expect(seen).toEqual(Array.from({ length: lastSegment }, (_, i) => [i + 1, lastSegment]).flat())
 })

@@ -134,8 +134,8 @@ class Lexer {
   }
 
   /** Whether ` -}}` follows. */
-  #isAtTrimmingEnd(offset = this.#position): boolean {
-    return isSpace(this.#input[offset]) && this.#isAt('-}}', offset + 1)
+  #isAtTrimmingEnd(): boolean {
+    return isSpace(this.#input[this.#position]) && this.#isAt('-}}', this.#position + 1)
   }
 
   #skipSpaces(): void {

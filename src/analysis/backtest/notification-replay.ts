@@ -42,8 +42,6 @@ export type Routing = Readonly<{
   origin: string
   /** Adds the external labels to an alert, and applies alert_relabel_configs. */
   relabel: Relabel
-  /** --data.retention of the Alertmanager, which limits `repeat_interval`. Default: that of the flag. */
-  retentionMs?: number
 }>
 
 export type NotificationReplay = Readonly<{
@@ -58,6 +56,7 @@ export type NotificationReplay = Readonly<{
 
 /** The result lists this many of the earliest notifications. Later ones are only counted. */
 const listedMax = 1_000
+/** The default of the Alertmanager's --data.retention, which limits `repeat_interval`. */
 const defaultRetentionMs = 120 * hourMs
 const maintenanceMs = hourMs
 /** The owner of the configuration file, and the owner of a configuration that was saved without a tenant. */
@@ -190,7 +189,7 @@ function openAlertmanager(
     logger,
     metrics,
     file: null,
-    retentionMs: routing.retentionMs ?? defaultRetentionMs,
+    retentionMs: defaultRetentionMs,
     maintenanceMs,
   }
   return new Alertmanager(

@@ -64,15 +64,13 @@ const nodesPerStep = 1_000
 
 const nullAt = (at: number): YamlScalar => ({ kind: 'scalar', text: '', plain: true, tag: '', at })
 
-/**
- * `version` is that of go-yaml. In version 3, an explicit key wins over a merged one, wherever it is; in version 2,
- * the later of the two wins.
- */
-export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlTree {
-  return finishSteps(parseYamlSteps(text, file, version))
+export function parseYaml(text: string, file: string): YamlTree {
+  return finishSteps(parseYamlSteps(text, file))
 }
 
 /**
+ * @param version that of go-yaml. In version 3, an explicit key wins over a merged one, wherever it is; in version 2,
+ * the later of the two wins.
  * @param knownItems items of a top-level list that the caller already has, and that are not parsed again. If any are
  * left out, the positions in the tree are wrong.
  */

@@ -4,7 +4,6 @@
 // A block's description is its meta.json. Marks are small files beside it, such as the deletion mark. Records are
 // Promhive's own objects in the bucket: deletions of series, changes of external labels (renames), and claims on
 // labels. A duplicate is a block that compaction has merged into a larger one.
-import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { utf8Text } from '../../core/base/bytes.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -28,8 +27,6 @@ import type { Deletion } from '../../../protocols/bus/history-messages.ts'
  */
 const readAfterMarkMsMax = 24 * hourMs
 const descriptionsAtOnce = 32
-/** The range for `Bucket.get` that reads all of an object. */
-const wholeObject = undefined
 
 type BucketRecord = Deletion | Rename | Claim
 const decoders = { [deletionsPrefix]: decodeDeletion, [renamesPrefix]: decodeRename, [claimsPrefix]: decodeClaim }
@@ -143,17 +140,17 @@ export class CatalogReader {
    * Throws as the bucket does where it cannot be listed, or where descriptions cannot be read for now.
    * Faults of single blocks are listed in `problems`.
    */
-  async read(signal?: Cancellation): Promise<Catalog> {
+  async read(): Promise<Catalog> {
     // Sort the listed objects into records and files of blocks, by ULID
     const filesByUlid = new Map<string, Files>()
     const recordKeys: string[] = []
-    for await (const page of this.#bucket.list('', signal))
+    for await (const page of this.#bucket.list(''))
       for (const { key, sizeBytes } of page) {
         if (isRecordKey(key)) recordKeys.push(key)
         else addFile(filesByUlid, key, sizeBytes)
       }
 
-    const problems = await this.#readRecords(recordKeys, signal)
+    const problems = await this.#readRecords(recordKeys)
     const damaged: DamagedBlock[] = []
     const known = new Map<string, KnownBlock>()
     const partial = [...filesByUlid].filter(([, { metaBytes }]) => metaBytes === noDescription).map(([ulid]) => ulid)
@@ -170,7 +167,7 @@ export class CatalogReader {
 
       const path = `${ulid}/meta.json`
       try {
-        const bytes = await this.#bucket.get(path, wholeObject, signal)
+        const bytes = await this.#bucket.get(path)
         const { block, damage } = readDescription(bytes, `${this.#bucket.name}/${path}`, files)
         // `damage` says that files are missing or truncated. A block with only a damage mark can still be opened.
         if (damage !== null || files.marks.has(marks.damage)) {
@@ -195,7 +192,7 @@ export class CatalogReader {
     const marked = describedBlocks.filter(([ulid, files]) => known.has(ulid) && files.marks.has(marks.deletion))
     for (const ulid of this.#markedMs.keys())
       if (filesByUlid.get(ulid)?.marks.has(marks.deletion) !== true) this.#markedMs.delete(ulid)
-    await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid, signal))
+    await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid))
 
     const entries = this.#toEntries(describedBlocks, known)
     const nowMs = this.#clock.nowMs()
@@ -226,7 +223,7 @@ export class CatalogReader {
   }
 
   /** Reads the deletions and renames that are new, and all claims, because these change. Returns the problems. */
-  async #readRecords(keys: readonly string[], signal?: Cancellation): Promise<string[]> {
+  async #readRecords(keys: readonly string[]): Promise<string[]> {
     const problems: string[] = []
     const records = new Map<string, BucketRecord>()
     await inParallel(keys, descriptionsAtOnce, async (key) => {
@@ -239,7 +236,7 @@ export class CatalogReader {
 
       try {
         const bucket = isClaim ? this.#claimsBucket : this.#bucket
-        const bytes = await bucket.get(key, wholeObject, signal)
+        const bytes = await bucket.get(key)
         records.set(key, decoderOf(key)!(bytes, `${this.#bucket.name}/${key}`))
       } catch (thrown) {
         // A corrupt record, or a claim to which access is denied, is only reported. Such a claim keeps its last
@@ -254,9 +251,9 @@ export class CatalogReader {
     return problems
   }
 
-  async #readMark(ulid: string, signal?: Cancellation): Promise<void> {
+  async #readMark(ulid: string): Promise<void> {
     if (this.#markedMs.has(ulid)) return
-    const markedMs = await readDeletionMark(this.#bucket, ulid, signal)
+    const markedMs = await readDeletionMark(this.#bucket, ulid)
     if (markedMs !== null) this.#markedMs.set(ulid, markedMs)
   }
 }
@@ -272,9 +269,9 @@ export function stayingBlocks(entries: readonly CatalogEntry[]): HistoryBlock[] 
  * When a block was marked for deletion; null if it is not. A mark that cannot be understood marks nothing, as in
  * Thanos.
  */
-export async function readDeletionMark(bucket: Bucket, ulid: string, signal?: Cancellation): Promise<number | null> {
+export async function readDeletionMark(bucket: Bucket, ulid: string): Promise<number | null> {
   try {
-    const mark: unknown = JSON.parse(utf8Text(await bucket.get(`${ulid}/${marks.deletion}`, wholeObject, signal)))
+    const mark: unknown = JSON.parse(utf8Text(await bucket.get(`${ulid}/${marks.deletion}`)))
     const seconds = (mark as { deletion_time?: unknown } | null)?.deletion_time
     return typeof seconds === 'number' ? seconds * 1000 : null
   } catch (thrown) {

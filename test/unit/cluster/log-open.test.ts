@@ -146,12 +146,10 @@ it('begins anew if its only segment is incomplete, and ignores other files', asy
   expect([log.end(0), disk.list('/wal')]).toEqual([0, ['notes.txt']])
 })
 
-it('changes nothing if the files are intact, and reports its progress', async () => {
+it('changes nothing if the files are intact', async () => {
   const disk = await written()
   const { operations } = disk
-  const progress = []
-  await openSmallLog(disk, { onProgress: (step) => progress.push(step) })
-  expect(progress).toEqual([1, 2, 3].map((currentSegment) => ({ firstSegment: 1, lastSegment: 3, currentSegment })))
+  await openSmallLog(disk)
   expect(disk.operations).toBe(operations)
 })
 

@@ -80,10 +80,8 @@ export function atMostOne<V extends object>(
   report: Report,
   name: keyof V & string,
   file: keyof V & string,
-  prefix = '',
 ): void {
-  if (isGiven(value[name]) && isGiven(value[file]))
-    report(file, `at most one of ${prefix}${name} & ${prefix}${file} must be configured`)
+  if (isGiven(value[name]) && isGiven(value[file])) report(file, `at most one of ${name} & ${file} must be configured`)
 }
 
 /** Reports a problem unless a value is set either in the configuration or by a file, but not both. */

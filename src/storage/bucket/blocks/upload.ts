@@ -1,6 +1,5 @@
 // Uploads a block as Thanos does: chunks, index, and meta.json last, because readers ignore a block without this file.
 // Source: thanos pkg/block/block.go, Upload.
-import type { Cancellation } from '../../../core/base/cancel.ts'
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { labelsToObject, type Labels } from '../../../core/model/labels.ts'
@@ -31,7 +30,6 @@ export async function uploadBlock(
   directory: string,
   meta: BlockMeta,
   uploadedAs: UploadedAs,
-  signal?: Cancellation,
 ): Promise<void> {
   const segments = listNumbered(disk, `${directory}/chunks`).map((name) => `chunks/${name}`)
   const files = [...segments, 'index'].map((path) => ({
@@ -51,7 +49,7 @@ export async function uploadBlock(
       },
     }
     try {
-      await bucket.put(`${meta.ulid}/${path}`, source, signal)
+      await bucket.put(`${meta.ulid}/${path}`, source)
     } catch (thrown) {
       // Some buckets refuse to overwrite objects. That is no failure if an interrupted upload has left the same bytes
       const isAlreadyStored = await isStored(bucket, `${meta.ulid}/${path}`, source).catch(() => false)
@@ -60,7 +58,7 @@ export async function uploadBlock(
       file.close()
     }
   }
-  await bucket.put(`${meta.ulid}/meta.json`, uploadOf(encodeThanosMeta(meta, files, uploadedAs)), signal)
+  await bucket.put(`${meta.ulid}/meta.json`, uploadOf(encodeThanosMeta(meta, files, uploadedAs)))
 }
 
 /** Whether the bucket's object begins with the bytes of the source. */

@@ -175,7 +175,7 @@ export class LogAppender implements Appender {
     const announcingSequence = outbox.sequence + 1
     this.limits.noteOpened(handle, announcingSequence, isExempt)
 
-    outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
+    outbox.builder.announceRange(ref, labels.view, labels.length, this.#createdUs)
     if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
     return handle
   }

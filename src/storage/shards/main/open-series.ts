@@ -127,7 +127,7 @@ function* packOpenSeries<Part>(
     while (reader.next()) {
       position++
       if (validPositions[reader.ref] === position && isOfShard(reader, placement))
-        builder.announceRange(reader.ref, reader.view, 0, reader.to, reader.createdUs)
+        builder.announceRange(reader.ref, reader.view, reader.to, reader.createdUs)
       if (builder.byteLength > bytesMax) parts.push(takePart(builder))
       if (position % announcementsPerStep === 0) yield
     }

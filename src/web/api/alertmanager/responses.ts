@@ -86,8 +86,8 @@ export class RequestProblem extends Error {
 const missingValueCode = 602
 const wrongTypeCode = 601
 
-export function missingValue(name: string, where = 'body'): RequestProblem {
-  return new RequestProblem(422, `${name} in ${where} is required`, missingValueCode)
+export function missingValue(name: string): RequestProblem {
+  return new RequestProblem(422, `${name} in body is required`, missingValueCode)
 }
 
 export function wrongType(name: string, type: string, value: string, where = 'body'): RequestProblem {

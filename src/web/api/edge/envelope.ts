@@ -44,25 +44,17 @@ const streamedBytesMin = 1 << 20
 /** The maximum number of warnings, and of infos, in a response. One further entry counts the omitted ones. */
 const annotationsMax = 10
 
-export function success(data: unknown, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
+export function success(data: unknown, warnings: readonly string[] = []): ApiResponse {
   return {
     status: 200,
     contentType: jsonType,
-    body: `{"status":"success","data":${JSON.stringify(data)}${annotationMembers(warnings, infos)}}`,
+    body: `{"status":"success","data":${JSON.stringify(data)}${annotationMembers(warnings, [])}}`,
   }
 }
 
 /** Like `success`, with `data` as JSON text. */
-export function successText(
-  data: string,
-  warnings: readonly string[] = [],
-  infos: readonly string[] = [],
-): ApiResponse {
-  return {
-    status: 200,
-    contentType: jsonType,
-    body: `{"status":"success","data":${data}${annotationMembers(warnings, infos)}}`,
-  }
+export function successText(data: string): ApiResponse {
+  return { status: 200, contentType: jsonType, body: `{"status":"success","data":${data}}` }
 }
 
 const successOpening = utf8Bytes('{"status":"success","data":')

@@ -46,8 +46,6 @@ type Description = Readonly<{
   /** Adds the variable `filters`, whose matchers apply to all queries. */
   hasFilters?: boolean
   rows: readonly Row[]
-  /** Start of the default time range, such as `now-6h`. */
-  from?: string
 }>
 
 type Queries = Panel['queries']
@@ -88,16 +86,7 @@ const columns = 24
 const defaultSize = { width: 12, height: 8 }
 
 /** Returns Grafana's JSON for a description, and lays out its panels. */
-export function dashboard({
-  uid,
-  title,
-  description,
-  tags,
-  variables,
-  hasFilters = false,
-  rows,
-  from = 'now-1h',
-}: Description): Json {
+export function dashboard({ uid, title, description, tags, variables, hasFilters = false, rows }: Description): Json {
   const panels: Json[] = []
   let id = 1
   let top = 0
@@ -143,7 +132,7 @@ export function dashboard({
     editable: true,
     graphTooltip: 1, // shared crosshair
     refresh: '30s',
-    time: { from, to: 'now' },
+    time: { from: 'now-1h', to: 'now' },
     templating: {
       list: [
         { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus', current: {}, hide: 0 },
