@@ -503,14 +503,14 @@ export class RuleManager {
         if (failed !== null) {
           group.state = group.state.successor(this.#environment)
           // If a user requested the evaluation that failed, that request must not be left waiting.
-          failed.snapshot.context.onEvaluated?.()
+          failed.context.onEvaluated?.()
         }
         return {
           work: group.state,
           intervalMs,
           phaseMs,
           nowMs: () => clock.nowMs(),
-          before: failed?.snapshot.context.schedule ?? progressBeforeReload(group),
+          before: failed?.context.schedule ?? progressBeforeReload(group),
           takenOverMs,
           isShared,
         }

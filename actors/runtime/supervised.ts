@@ -28,20 +28,14 @@ import type { MachineClock } from './clock.ts'
 export const noDeadline = Infinity
 export const immediately = 0
 
-/**
- * The state a machine failed in. `isRepeated` says that the machine had also failed shortly before, so the state itself
- * may be the reason.
- */
-export type FailedState<M extends AnyStateMachine> = Readonly<{ snapshot: SnapshotFrom<M>; isRepeated: boolean }>
-
 export type ActorSpec<M extends AnyStateMachine> = Readonly<{
   /** Name of the actor in log messages and on status pages. */
   id: string
   /** What the actor is, for metrics: `rule-group`, `notifier`. */
   kind: string
   machine: M
-  /** Makes the input for every start; `failed` is null at the first one. */
-  input: (failed: FailedState<M> | null) => InputFrom<M>
+  /** Makes the input for every start; `failed` is the state in which the machine failed, null at the first one. */
+  input: (failed: SnapshotFrom<M> | null) => InputFrom<M>
   /** How many events may wait in the actor's mailbox. Default: limits.mailboxMessagesMax. */
   messagesMax?: number
   /** While true, events wait in the mailbox. */
@@ -199,9 +193,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     try {
       // XState derives the type of the options from the machine, which is generic here.
       const create = createActor as unknown as (logic: M, options: Readonly<Record<string, unknown>>) => Actor<M>
-      const failed =
-        this.#failedSnapshot === null ? null : { snapshot: this.#failedSnapshot, isRepeated: this.#failures > 1 }
-      actor = create(machine, { clock: machineClock, input: input(failed) })
+      actor = create(machine, { clock: machineClock, input: input(this.#failedSnapshot) })
     } catch (thrown) {
       return this.#fail(thrown)
     }

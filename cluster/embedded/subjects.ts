@@ -4,7 +4,6 @@ import { assert } from '../../src/core/base/assert.ts'
 import { pushTo } from '../../src/core/base/multi-map.ts'
 
 export type Listener<H> = {
-  readonly pattern: string
   readonly words: readonly string[]
   /** The name of its queue group, whose members share the messages; null if it gets all messages. */
   readonly queue: string | null
@@ -33,7 +32,7 @@ export class Subjects<H> {
     const hasEarlyTailWildcard = words.slice(0, -1).includes('>')
     assert(!hasEmptyWord && !hasEarlyTailWildcard, `bad subject "${pattern}"`)
 
-    const listener: Listener<H> = { pattern, words, queue, handler, isActive: true }
+    const listener: Listener<H> = { words, queue, handler, isActive: true }
     this.#listeners.add(listener)
     this.#audienceCache.clear()
     return listener

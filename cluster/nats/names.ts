@@ -19,7 +19,6 @@ import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { ShardId } from '../../src/core/model/ids.ts'
 
 export interface HiveNames {
-  readonly hive: string
   /** The prefix of every subject. */
   readonly root: string
   logSubject(shard: ShardId | '*'): string
@@ -58,7 +57,6 @@ export function hiveNames(hive: string, scope = ''): HiveNames {
   const logPrefix = `${streamPrefix}-log-`
 
   return {
-    hive,
     root,
     logSubject: (shard) => `${subjectPrefix}.log.${shard}`,
     logStream: (shard) => `${logPrefix}${shard}`,

@@ -76,7 +76,7 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
       const found = await readWithWarnings({ partialResponse: false }, signal, (read) =>
         scopedSource(query).latest(query, read),
       )
-      return { ...mergeLatest(found.values), warnings: [] }
+      return mergeLatest(found.values)
     },
     federate: (query, signal) =>
       readWithWarnings(strictByDefault(query), signal, async (read) => {
@@ -145,7 +145,7 @@ function* sortedUnique<T>(list: readonly T[], compare: (a: T, b: T) => number): 
 }
 
 /** Concatenates the responses. `histograms` is null if there are none, and otherwise has null for each float. */
-function mergeLatest(responses: readonly LatestResponse[]): Omit<LatestSamples, 'warnings'> {
+function mergeLatest(responses: readonly LatestResponse[]): LatestSamples {
   if (responses.length === 1) return responses[0]!
   const histograms = responses.flatMap(
     (response) => response.histograms ?? new Array<Histogram | null>(response.labels.length).fill(null),

@@ -19,8 +19,6 @@ export type ConversionStatus = Readonly<{
   dense: Amount
   /** The plain blocks that are old enough, including those that cannot be converted now. */
   pending: Amount
-  /** The block that is being converted. */
-  current: string | null
   /** One entry for each reason. */
   holds: readonly (RewriteHold & Readonly<{ blocks: number }>)[]
   // These three count from the start of the process.
@@ -59,7 +57,6 @@ export class DenseConversion implements RewritePlan {
       knowsBlocks: this.#knowsBlocks,
       dense: amountOf(this.#denseBlocks()),
       pending: amountOf(this.#pendingBlocks()),
-      current: driver.currentBlock(this),
       holds: countHolds(driver.holds(this)),
       ...this.#totals,
     }

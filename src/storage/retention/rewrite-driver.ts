@@ -62,21 +62,11 @@ const messages = {
 export class RewriteDriver {
   readonly #deps: RewriteDriverDependencies
   readonly #plans = new Map<RewritePlan, Progress>()
-  #current: Readonly<{ plan: RewritePlan; ulid: string }> | null = null
   #isRunning = false
   #isStopped = false
 
   constructor(deps: RewriteDriverDependencies) {
     this.#deps = deps
-  }
-
-  get isStopped(): boolean {
-    return this.#isStopped
-  }
-
-  /** The block that is being rewritten for a plan; null if there is none. */
-  currentBlock(plan: RewritePlan): string | null {
-    return this.#current?.plan === plan ? this.#current.ulid : null
   }
 
   /** One hold for each pending block whose last attempt has met one. */
@@ -135,8 +125,6 @@ export class RewriteDriver {
     } catch (thrown) {
       progress.queue = []
       if (!this.#isStopped) this.#deps.logger.warn({ err: messageOf(thrown) }, messages[plan.kind].interrupted)
-    } finally {
-      this.#current = null
     }
   }
 
@@ -159,7 +147,6 @@ export class RewriteDriver {
     if (hold !== null) return this.#recordHold(plan, progress, ulid, hold)
     if (this.#isStopped || !plan.isPending(ulid)) return
 
-    this.#current = { plan, ulid }
     await workers.requestAll(operations.startRewrite, rewrite)
     const outcome = await this.untilIdle()
     if (outcome.kind === 'held') this.#recordHold(plan, progress, ulid, outcome.hold)

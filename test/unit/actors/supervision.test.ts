@@ -63,7 +63,7 @@ describe('any actor', () => {
       id: 'frail',
       kind: 'frail',
       machine: frail,
-      input: (failed) => ({ said, count: failed === null || failed.isRepeated ? 0 : failed.snapshot.context.count }),
+      input: (failed) => ({ said, count: failed?.context.count ?? 0 }),
       stopEvent: { type: 'stop' },
       messagesMax: 2,
       finishes,
@@ -73,7 +73,7 @@ describe('any actor', () => {
     return { clock, said, actor }
   }
 
-  it('ends what the failed machine had invoked, and starts from the state it failed in, once', async () => {
+  it('ends what the failed machine had invoked, and starts from the state it failed in', async () => {
     const { clock, said, actor } = rig()
     actor.send({ type: 'count' })
     actor.send({ type: 'boom' })
@@ -82,7 +82,7 @@ describe('any actor', () => {
     expect([actor.status, actor.state, actor.snapshot()!.context.count]).toEqual(['running', 'here', 1])
     actor.send({ type: 'boom' })
     await clock.advance(500)
-    expect(actor.snapshot()!.context.count).toBe(0)
+    expect(actor.snapshot()!.context.count).toBe(1)
     expect(said.slice(3)).toEqual(['child starts', 'child ends', 'Error: boom', 'child starts'])
   })
 

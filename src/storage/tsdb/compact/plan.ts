@@ -212,13 +212,13 @@ export type RetentionLimits = Readonly<{
  * Chooses the blocks to delete. The time of retention counts back from the end of the newest block, or from now if a
  * wrong clock has left blocks of the future. Sizes are added from the newest block to the oldest. Each shard has its
  * own blocks. So blocks that are as old as the first one without room are deleted too: otherwise, sums over that time
- * would lack some of their series. Blocks marked as deletable are always chosen.
+ * would lack some of their series.
  * @returns also `roomFromMs`: there is only room for blocks that end after this time.
  */
 export function planRetention(
   blocks: readonly Readonly<{ meta: BlockMeta; sizeBytes: number }>[],
   limits: RetentionLimits,
-): { deletable: string[]; beyondTime: string[]; beyondSize: string[]; roomFromMs: number } {
+): { beyondTime: string[]; beyondSize: string[]; roomFromMs: number } {
   const byShard = Map.groupBy(
     blocks.map(({ meta }) => meta),
     ({ shard }) => shard?.shard,
@@ -229,7 +229,6 @@ export function planRetention(
       sizeBytes,
     }))
     .sort((a, b) => b.meta.maxTime - a.meta.maxTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
-  const deletable = sorted.filter(({ meta }) => meta.compaction.deletable).map(({ meta }) => meta.ulid)
   const { retentionMs, nowMs, maxBytes, headBytes } = limits
 
   // The newest block never expires by time
@@ -248,7 +247,7 @@ export function planRetention(
     break
   }
   const beyondSize = sorted.filter(({ meta }) => meta.maxTime <= roomFromMs).map(({ meta }) => meta.ulid)
-  return { deletable, beyondTime, beyondSize, roomFromMs }
+  return { beyondTime, beyondSize, roomFromMs }
 }
 
 /**

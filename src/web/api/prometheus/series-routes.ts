@@ -94,7 +94,6 @@ export type LatestSamples = Readonly<{
   times: Float64Array
   values: Float64Array
   histograms: readonly (Histogram | null)[] | null
-  warnings: readonly string[]
 }>
 
 /** `skipsBucket`: only local samples are read. */

@@ -5,12 +5,11 @@ import { colorNamed, onThemeChange } from '../browser/theme.ts'
 import { readColor, type Theme } from './colors.ts'
 
 /**
- * The values of the CSS variables with these names: `ink` for text, `quiet` for secondary text, `rule` for lines,
- * `main` for the accent, and `bad` and `waiting` for states.
+ * The values of the CSS variables with these names: `quiet` for secondary text, `rule` for lines, `main` for the
+ * accent, and `bad` and `waiting` for states.
  */
 export type PageColors = Readonly<{
   theme: Theme
-  ink: string
   quiet: string
   rule: string
   main: string
@@ -18,7 +17,7 @@ export type PageColors = Readonly<{
   waiting: string
 }>
 
-const colorNames = ['ink', 'quiet', 'rule', 'main', 'bad', 'waiting'] as const
+const colorNames = ['quiet', 'rule', 'main', 'bad', 'waiting'] as const
 /** A background with less red than this, of at most 255, is dark. */
 const lightRedMin = 128
 
