@@ -1,7 +1,7 @@
 // Settings for all resources: selectors, limits and defaults. They come from a Prometheus resource of
 // prometheus-operator, if one is named. A `Section` is a part of prometheus.yml. An enforced limit, such as
 // `enforcedSampleLimit`, is an upper bound for the limit of that name in all resources.
-import type { Authorization, HttpClient, TlsConfig } from './http-client.ts'
+import type { Authorization, TlsConfig } from './http-client.ts'
 import type { Relabeling } from './relabeling.ts'
 import { withoutUnset, snakeCaseFields, type MonitorKind, type Resource, type Section } from './resource.ts'
 import { selects, selectorText, type LabelSelector } from './selector.ts'
@@ -71,7 +71,6 @@ export type PrometheusSpec = Readonly<{
   serviceDiscoveryRole?: string
   scrapeClasses?: readonly ScrapeClass[]
   arbitraryFSAccessThroughSMs?: Readonly<{ deny?: boolean }>
-  apiserverConfig?: HttpClient & Readonly<{ host: string }>
 }> &
   Selectors &
   Limits &

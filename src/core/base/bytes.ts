@@ -121,10 +121,6 @@ export class ByteWriter {
     this.uvarint(encoded.length)
     this.raw(encoded)
   }
-  /** Appends zeros up to a multiple of `size`. */
-  align(size: number): void {
-    while (this.length % size !== 0) this.u8(0)
-  }
   /** The bytes written so far; shares memory with the writer. */
   written(): Uint8Array {
     return this.bytes.subarray(0, this.length)

@@ -19,7 +19,7 @@ export function logSegment(
     for (let part = 0; part === 0 || at < bytes.length; part++) {
       let room = pageBytes - (out.length % pageBytes)
       if (room <= 7) {
-        out.align(pageBytes)
+        out.raw(new Uint8Array(room))
         room = pageBytes
       }
       const piece = bytes.subarray(at, at + room - 7)

@@ -18,7 +18,6 @@ export const settingLabels = {
   /** The machine, or the `instance` of the target, without which this one cannot be reached. */
   behind: '__promhive_behind__',
 } as const
-export type TargetSetting = keyof typeof settingLabels
 
 /** A JSON list of `FormerName`, the newest last. */
 export const formerNamesLabel = '__promhive_former_names__'

@@ -36,10 +36,6 @@ export class SectionStream {
     return this.#cursorOffset + this.cursor.at
   }
 
-  get remaining(): number {
-    return this.#end - this.position
-  }
-
   /** Makes `count` bytes, or all remaining ones, available through the cursor. May overwrite earlier bytes. */
   ensure(count: number): Cursor {
     const { cursor } = this
