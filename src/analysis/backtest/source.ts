@@ -1,5 +1,6 @@
 // How a backtest, which replays alerting rules over the past, reads samples: through queries, so that it works alike
 // inside a server and against any Prometheus API.
+import type { WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelsFromObject, type Labels } from '../../core/model/labels.ts'
@@ -34,16 +35,6 @@ export const instantAt = (timeMs: number): Grid => ({ startMs: timeMs, endMs: ti
 /** The number of steps of a range query. */
 export const stepCount = ({ startMs, endMs, stepMs }: Grid): number => Math.floor((endMs - startMs) / stepMs) + 1
 
-/** The value is text for a float, and an object for a native histogram. */
-type Point = readonly [seconds: number, value: unknown]
-type SeriesJson = Readonly<{
-  metric: Record<string, string>
-  value?: Point
-  histogram?: Point
-  values?: Point[]
-  histograms?: Point[]
-}>
-
 /**
  * Converts the field `data` of a response of the query API. A native histogram counts as 0, as in the value of an
  * alert.
@@ -51,7 +42,7 @@ type SeriesJson = Readonly<{
 export function decodeSeries(data: unknown): Series[] {
   return resultAsSeries(data).map(({ metric, value, histogram, values = [], histograms = [] }) => {
     const instantPoint = value ?? histogram
-    const points = instantPoint === undefined ? values.concat(histograms) : [instantPoint]
+    const points = instantPoint === undefined ? [...values, ...histograms] : [instantPoint]
     return {
       labels: labelsFromObject(metric),
       timesMs: Float64Array.from(points, ([seconds]) => Math.round(seconds * 1000)),
@@ -60,9 +51,9 @@ export function decodeSeries(data: unknown): Series[] {
   })
 }
 
-function resultAsSeries(data: unknown): SeriesJson[] {
+function resultAsSeries(data: unknown): WireSeries[] {
   const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
-  if (resultType === 'scalar') return [{ metric: {}, value: result as Point }]
+  if (resultType === 'scalar') return [{ metric: {}, value: result as WireSample }]
   if (resultType === 'string') return []
-  return result as SeriesJson[]
+  return result as WireSeries[]
 }

@@ -2,7 +2,13 @@
 // write to them.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { failure, success, type Result } from '../../core/base/result.ts'
-import type { AppendResult, Appender, SampleBatch, SeriesHandle } from '../../core/model/appender.ts'
+import {
+  nothingAppended,
+  type Appender,
+  type AppendResult,
+  type SampleBatch,
+  type SeriesHandle,
+} from '../../core/model/appender.ts'
 import { counterReset } from '../../core/model/histogram.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
 import { withCounterReset } from '../../core/model/histogram-arithmetic.ts'
@@ -223,17 +229,7 @@ class TestStorage implements RuleTestStorage, Appender {
 
     const refused = batch.length + (batch.histograms?.length ?? 0) - appended
     // All refusals count as out of order. `firstError` has the real reason.
-    const counts = {
-      outOfOrder: refused,
-      duplicate: 0,
-      outOfBounds: 0,
-      tooOld: 0,
-      overLimit: 0,
-      firstOverLimit: null,
-      histogramsRefused: 0,
-      exemplarsOutOfOrder: 0,
-    }
-    return Promise.resolve({ appended, ...counts, pending: false, firstError })
+    return Promise.resolve({ ...nothingAppended, appended, outOfOrder: refused, firstError })
   }
 
   #headOf(labels: Labels): SeriesHead {

@@ -135,6 +135,20 @@ export type AppendResult = Readonly<{
   isFirstErrorLate?: boolean | undefined
 }>
 
+export const nothingAppended: AppendResult = {
+  appended: 0,
+  outOfOrder: 0,
+  duplicate: 0,
+  outOfBounds: 0,
+  tooOld: 0,
+  overLimit: 0,
+  firstOverLimit: null,
+  histogramsRefused: 0,
+  exemplarsOutOfOrder: 0,
+  pending: false,
+  firstError: null,
+}
+
 /** The longest time after which writers try a refused series again. */
 export const refusedRetryMs = 30_000
 

@@ -14,7 +14,13 @@ import { messageOf } from '../../core/base/errors.ts'
 import { growTo } from '../../core/base/grow-column.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
-import type { Appender, AppendResult, SampleBatch, SeriesHandle } from '../../core/model/appender.ts'
+import {
+  nothingAppended,
+  type Appender,
+  type AppendResult,
+  type SampleBatch,
+  type SeriesHandle,
+} from '../../core/model/appender.ts'
 import { decodeLabels } from '../../core/model/label-bytes.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
@@ -270,16 +276,4 @@ export class UnstoredSamples {
 }
 
 /** What the storage makes of the samples is unknown. */
-const inMemory: AppendResult = {
-  appended: 0,
-  outOfOrder: 0,
-  duplicate: 0,
-  outOfBounds: 0,
-  tooOld: 0,
-  overLimit: 0,
-  firstOverLimit: null,
-  histogramsRefused: 0,
-  exemplarsOutOfOrder: 0,
-  pending: true,
-  firstError: null,
-}
+const inMemory: AppendResult = { ...nothingAppended, pending: true }

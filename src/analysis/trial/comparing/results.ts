@@ -1,15 +1,7 @@
 // Finds the first difference between two results of the query API: that of Promhive (`ours`), and that of Prometheus
 // (`theirs`).
+import type { WireSample, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { labelsFromObject, printSeries } from '../../../core/model/labels.ts'
-
-type Point = readonly [seconds: number, value: unknown]
-type SeriesJson = Readonly<{
-  metric: Record<string, string>
-  value?: Point
-  histogram?: Point
-  values?: Point[]
-  histograms?: Point[]
-}>
 
 /** Values by series and time. A value is the text of a number, or a native histogram. */
 export type Points = ReadonlyMap<string, ReadonlyMap<number, unknown>>
@@ -28,13 +20,13 @@ export function pointsOf(data: unknown): Points {
   const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
   const allSeries =
     resultType === 'scalar' || resultType === 'string'
-      ? [{ metric: {}, value: result as Point }]
-      : ((result ?? []) as SeriesJson[])
+      ? [{ metric: {}, value: result as WireSample }]
+      : ((result ?? []) as WireSeries[])
 
   return new Map(
-    allSeries.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
+    allSeries.map(({ metric, value, histogram, values = [], histograms = [] }: WireSeries) => {
       const instantPoint = value ?? histogram
-      const points = instantPoint === undefined ? values.concat(histograms) : [instantPoint]
+      const points = instantPoint === undefined ? [...values, ...histograms] : [instantPoint]
       const byTimeMs = new Map(points.map(([seconds, pointValue]) => [Math.round(seconds * 1000), pointValue]))
       return [printSeries(labelsFromObject(metric)), byTimeMs]
     }),

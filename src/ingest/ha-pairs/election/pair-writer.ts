@@ -13,6 +13,7 @@
 //   journal    a log on this node's disk, from which the held samples are restored after a restart
 import { PromhiveError } from '../../../core/base/errors.ts'
 import {
+  nothingAppended,
   Transaction,
   type Appender,
   type AppendResult,
@@ -465,23 +466,16 @@ function copyEntry(from: WriteColumns, entry: number, into: WriteColumns, timeMs
   if (timeMs !== undefined) into.times[into.length - 1] = timeMs
 }
 
-const noCounts = {
-  appended: 0,
-  outOfOrder: 0,
-  duplicate: 0,
-  outOfBounds: 0,
-  tooOld: 0,
-  overLimit: 0,
-  histogramsRefused: 0,
-  exemplarsOutOfOrder: 0,
-}
-const nothingAppended: AppendResult = { ...noCounts, firstOverLimit: null, pending: false, firstError: null }
-
 function addResults(a: AppendResult, b: AppendResult): AppendResult {
-  const counts = { ...noCounts }
-  for (const name of Object.keys(counts) as (keyof typeof counts)[]) counts[name] = a[name] + b[name]
   return {
-    ...counts,
+    appended: a.appended + b.appended,
+    outOfOrder: a.outOfOrder + b.outOfOrder,
+    duplicate: a.duplicate + b.duplicate,
+    outOfBounds: a.outOfBounds + b.outOfBounds,
+    tooOld: a.tooOld + b.tooOld,
+    overLimit: a.overLimit + b.overLimit,
+    histogramsRefused: a.histogramsRefused + b.histogramsRefused,
+    exemplarsOutOfOrder: a.exemplarsOutOfOrder + b.exemplarsOutOfOrder,
     firstOverLimit: a.firstOverLimit ?? b.firstOverLimit,
     pending: a.pending || b.pending,
     firstError: a.firstError ?? b.firstError,
