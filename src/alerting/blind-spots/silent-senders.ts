@@ -12,6 +12,10 @@
 // A sender's record is `new` when it is first seen, and `expected` once it has sent for long enough (`isExpected`). If
 // it then falls silent, the record is `open`: listed for users. It is "reported" while it is open or dismissed. A
 // sender is either a target of an agent, or an OTLP job. A successor is a similar new pod that replaces an ended one.
+//
+// Each target has its own record, because only its labels last. Which targets come from one agent is inferred, and
+// changes (target-groups.ts). Dismissals, exemptions and tenants also refer to a target's labels, and an entry must
+// outlast the target's samples.
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { dayMs, hourMs } from '../../core/base/time/units.ts'
 import { labelPairs, labelValue, metricNameLabel, type Labels } from '../../core/model/labels.ts'

@@ -1,5 +1,5 @@
 // Stores the records of blind spots in a file, and replicates them to every node of a hive. They are sent in the same
-// messages as the records of rules (../rule-store.ts). Release 0.9 ignores both the file and this part of the messages.
+// messages as the records of rules (../rule-store.ts).
 import type { SharedState } from '../../../cluster/shared-state/state.ts'
 import { splitDelimited, type Delimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeBlindSpotRecord, encodeBlindSpotRecord } from '../../../protocols/bus/blind-spot-records.ts'
