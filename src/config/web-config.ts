@@ -1,5 +1,6 @@
 // The file of --web.config.file: TLS, headers and users of the web server. Source: prometheus/exporter-toolkit web.
 // Names such as 'web.Config' are its Go types, which appear in error messages.
+import { messageOf } from '../core/base/errors.ts'
 import { quote } from '../core/model/labels.ts'
 import { isNull } from '../core/yaml/scalar.ts'
 import { parseYaml } from '../core/yaml/tree.ts'
@@ -165,7 +166,7 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
     try {
       return pemDecoder.decode(checks.readFile(path))
     } catch (thrown) {
-      report(key, `failed to read ${key} (${path}): ${thrown instanceof Error ? thrown.message : String(thrown)}`)
+      report(key, `failed to read ${key} (${path}): ${messageOf(thrown)}`)
       return ''
     }
   }

@@ -10,12 +10,7 @@ import type { IncidentStore } from './store.ts'
 const hashes = new WeakMap<Labels, string>()
 
 export function hashOfLabels(labels: Labels): string {
-  let hash = hashes.get(labels)
-  if (hash === undefined) {
-    hash = hashOfTexts(labels)
-    hashes.set(labels, hash)
-  }
-  return hash
+  return hashes.getOrInsertComputed(labels, () => hashOfTexts(labels))
 }
 
 /** The remaining fields of a record that has no events yet. `isShortened` says whether events were dropped. */

@@ -181,11 +181,7 @@ async function append(
   let floatCount = 0
   for (const columns of series) {
     const key = labelsKey(columns.labels)
-    let handle = handlesByKey.get(key)
-    if (handle === undefined) {
-      handle = appender.open(columns.labels)
-      handlesByKey.set(key, handle)
-    }
+    const handle = handlesByKey.getOrInsertComputed(key, () => appender.open(columns.labels))
 
     const deletedRanges = deleted(columns.labels)
     for (let i = 0; i < columns.times.length; i++) {

@@ -168,12 +168,7 @@ export class Selection {
 
   #getOrAddSeries(labels: Labels): Series {
     const key = labelsKey(labels)
-    let series = this.#series.get(key)
-    if (series === undefined) {
-      series = { labels, entries: [], isLocal: false }
-      this.#series.set(key, series)
-    }
-    return series
+    return this.#series.getOrInsertComputed(key, () => ({ labels, entries: [], isLocal: false }))
   }
 
   /**

@@ -1,7 +1,7 @@
 // The file system of the machine, with node:fs.
 // Reads and writes block the thread, except for those of the log, which use libuv's thread pool.
 import * as fs from 'node:fs'
-import { PromhiveError, type ErrorCode } from '../../base/errors.ts'
+import { messageOf, PromhiveError, type ErrorCode } from '../../base/errors.ts'
 import { pathExists } from './exists.ts'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
 import { beginDiskCall, endDiskCall } from '../../base/thread/progress.ts'
@@ -258,7 +258,7 @@ function diskCall<T>(verb: string, path: string, action: () => T): T {
 export function diskError(verb: string, path: string, thrown: unknown): PromhiveError {
   if (thrown instanceof PromhiveError) return thrown
   const errno = errnoOf(thrown)
-  const message = thrown instanceof Error ? thrown.message : String(thrown)
+  const message = messageOf(thrown)
   const [, why = message] = /^E[A-Z0-9]+: ([^,]+)/.exec(message) ?? []
   return new PromhiveError(errorCodeOf(errno), `cannot ${verb} ${path}: ${why}`, { path, errno }, thrown)
 }

@@ -1,6 +1,6 @@
 // A virtual network of hosts that answer requests. Delays, broken connections and partitions are drawn from a seed.
 // Time comes from the injected clock. With a simulated clock, the test has to advance it.
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
@@ -163,7 +163,7 @@ function simulatedClient(options: HttpClientOptions, clock: Clock, from: string,
           : await Promise.race([receiveStream(response, request.into ?? new BodyBuffer()), aborted])
       return { status: response.status, headers: responseHeaders, body: received ?? new Uint8Array(0) }
     } catch (thrown) {
-      throw requestError(method, url.href, thrown instanceof Error ? thrown.message : String(thrown), thrown)
+      throw requestError(method, url.href, messageOf(thrown), thrown)
     }
   }
 

@@ -6,7 +6,7 @@
 // Responses arrive in the order of the requests. Two request numbers are special: −1 marks a notification about a
 // watched node, and −2 the response to a ping.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
-import { PromhiveError } from '../../../core/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
 import { printAddress, withDeadline, type Address, type Sockets, type Stream } from '../../../core/ports/sockets.ts'
@@ -230,7 +230,7 @@ export class ZookeeperConnection {
   }
 
   #connectionError(thrown: unknown): PromhiveError {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown)
+    const reason = messageOf(thrown)
     return new PromhiveError('UNAVAILABLE', `lost ZooKeeper at ${this.#server}: ${reason}`, {}, thrown)
   }
 

@@ -173,8 +173,7 @@ export class IndexReader {
 
   /** All series, sorted by labels. */
   allPostings(): Uint32Array {
-    const offset = this.table.find(allSeriesKey, allSeriesKey)
-    return offset === noPostings ? new Uint32Array(0) : this.postings(offset)
+    return this.postingsOf(allSeriesKey, allSeriesKey)
   }
 
   /** The series of a label pair. */
