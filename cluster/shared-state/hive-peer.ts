@@ -157,7 +157,7 @@ export class HivePeer {
   }
 
   /** Whether the states of half of the members, or more, cannot reach this node. */
-  get isInMinority(): boolean {
+  get lacksMajority(): boolean {
     const total = this.#links.size + 1
     return lacksMajority({ reached: total - this.#linksThatAre('down').length, total })
   }

@@ -51,7 +51,7 @@ export class StateRegistry {
   /** To be called every second. */
   poll(): void {
     this.#peer?.poll(neverProbeIdleLinks)
-    this.minoritySinceMs = this.#peer?.isInMinority === true ? (this.minoritySinceMs ?? this.#clock.nowMs()) : null
+    this.minoritySinceMs = this.#peer?.lacksMajority === true ? (this.minoritySinceMs ?? this.#clock.nowMs()) : null
   }
 
   /** Begins to fetch what the other nodes have changed while this one was down, frozen or waiting. */

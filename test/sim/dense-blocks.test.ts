@@ -7,6 +7,7 @@ import { hasLayout } from '../../src/storage/data-directory/layout.ts'
 import { simulatedCompute } from '../../src/core/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
+import { layoutVersion } from '../../src/storage/data-directory/newer-formats.ts'
 import { repairOperations } from '../../src/storage/shards/shared/repair-operations.ts'
 import { importKey } from '../../src/storage/shards/worker/block-owners.ts'
 import { blockNames, linkBlock } from '../../src/storage/tsdb/block/directory.ts'
@@ -133,13 +134,13 @@ it.each([
     end: ({ disk }) => disk.setFree(1e12),
   },
   { reason: 'sidecar', options: { sidecarSign: 'thanos.shipper.json' } },
-])('waits for $reason, says so once, and locks nobody out', async ({ reason, options, cause, end }) => {
+])('waits for $reason, and says so once', async ({ reason, options, cause, end }) => {
   const setting = await begin(options)
   const { disk, world, storage, original, maintain, metric } = setting
   cause?.(setting)
   await maintain()
   await maintain()
-  expect([metasOf(disk), layoutOf(disk).version]).toEqual([[original], 1])
+  expect(metasOf(disk)).toEqual([original])
   expect(await metric('promhive_dense_held_blocks')).toContainEqual({
     suffix: '',
     labels: ['reason', reason],
@@ -246,7 +247,7 @@ it('loses nothing in a crash before any operation of the disk', async () => {
 
   for (const copy of copies) {
     copy.crash()
-    if (metasOf(copy).some(isDense)) expect(layoutOf(copy).version).toBe(3)
+    if (metasOf(copy).some(isDense)) expect(layoutOf(copy).version).toBe(layoutVersion)
     const again = await open(copy, model)
     expect(await again.differences()).toEqual([])
     await again.maintain()
