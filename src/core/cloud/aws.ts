@@ -8,12 +8,12 @@
 // 5. container metadata
 // 6. instance metadata
 //
-// With `role_arn`, these credentials are then used to assume that role. Profiles are the work of AWS' library, which is
-// loaded only if a file with profiles exists. So saved receivers, which have no files, never run it.
+// With `role_arn`, these credentials are then used to assume that role. AWS' library reads the profiles, and logs in for
+// those without keys. It is loaded only if a file with profiles exists, so saved receivers never run it.
 import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { unlessUnusable } from '../base/file-errors.ts'
-import type { AwsFile, AwsProfile, AwsSession as Session, StsParameters } from '../ports/clouds.ts'
+import type { AwsFile, AwsProfile, AwsSession as Session } from '../ports/clouds.ts'
 import { hasOptionalFile } from '../ports/disk.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
@@ -37,6 +37,8 @@ type Call = Readonly<{
   /** With a body, the request is a POST, otherwise a GET. */
   body?: string
 }>
+/** The parameters of a request to AWS' Security Token Service (STS). Those that are undefined are not sent. */
+type StsParameters = Readonly<Record<string, string | undefined>>
 /** Credentials in the format of container and instance metadata. */
 type MetadataCredentials = Readonly<{
   AccessKeyId?: string
@@ -54,8 +56,6 @@ const renewEarlyMs = 300_000
 const defaultProfile = ''
 /** The keys of a profile that lead to credentials. */
 const credentialKey = /^(aws_access_key_id|role_arn|sso_\w+|login_session|credential_process|credential_source)$/
-/** The keys that name the credentials with which a profile's role is assumed. */
-const roleSourceKeys = ['source_profile', 'credential_source', 'web_identity_token_file']
 
 /** The ports that finding an account needs. */
 type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> &
@@ -200,40 +200,57 @@ export class AwsAccount {
     const role = this.#env('AWS_ROLE_ARN')
     if (tokenFile === '' || role === '') return this.#profileSession(api, defaultProfile)
 
-    const WebIdentityToken = decodeText(this.#ports.disk.read(tokenFile)).trim()
-    const RoleSessionName = this.#env('AWS_ROLE_SESSION_NAME')
-    return this.#assumeRole(api, { RoleArn: role, RoleSessionName, WebIdentityToken }, null)
+    return this.#assumeWebRole(api, { RoleArn: role, RoleSessionName: this.#env('AWS_ROLE_SESSION_NAME') }, tokenFile)
   }
 
-  /** Uses the role of the container or instance only if the profile has no credentials, and never because they fail. */
-  async #profileSession(api: Api, name: string): Promise<Session> {
+  /**
+   * Uses the role of the container or instance only if the profile has no credentials, and never because they fail.
+   * Roles are assumed here, because the library skips that of a profile which also has keys.
+   * @param visited the profiles whose `source_profile` has led to this one.
+   */
+  async #profileSession(api: Api, name: string, visited: readonly string[] = []): Promise<Session> {
     const profile = this.#profile(name)
+    if (visited.includes(profile.name))
+      throw new PromhiveError('DISCOVERY', `the source_profile of ${visited.at(-1)} leads to a cycle`)
     const keys = await this.#keysOf(profile)
     if (keys.size === 0 && (name !== defaultProfile || profile.name !== 'default'))
       throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${profile.name}`)
-    if (!keys.keys().some((key) => credentialKey.test(key)))
+    if (visited.length === 0 && !keys.keys().some((key) => credentialKey.test(key)))
       return (await this.#containerSession(api)) ?? this.#instanceSession(api)
+    if (!keys.has('role_arn')) return this.#ownSession(api, profile, keys)
+
+    const role = { RoleArn: keys.get('role_arn'), RoleSessionName: keys.get('role_session_name') }
+    const tokenFile = keys.get('web_identity_token_file')
+    if (tokenFile !== undefined) return this.#assumeWebRole(api, role, tokenFile)
+
+    const sourceName = keys.get('source_profile') ?? profile.name
+    const source =
+      sourceName === profile.name
+        ? await this.#ownSession(api, profile, keys)
+        : await this.#profileSession(api, sourceName, [...visited, profile.name])
+    return this.#assumeRole(api, { ...role, ExternalId: keys.get('external_id') }, source.credentials)
+  }
+
+  /** The credentials that a profile has by itself, before its role is assumed. */
+  async #ownSession(api: Api, profile: AwsProfile, keys: ReadonlyMap<string, string>): Promise<Session> {
+    const accessKey = keys.get('aws_access_key_id')
+    const secretKey = keys.get('aws_secret_access_key')
+    if (accessKey && secretKey) return permanentSession(accessKey, secretKey, keys.get('aws_session_token'))
 
     const library = await this.#ports.clouds.aws()
-    const session = await libraryLogin(api, (send) =>
-      library.logIn(profile, (parameters, credentials) => this.#assumeRole(api, parameters, credentials), send),
-    )
-    if (!keys.has('role_arn') || roleSourceKeys.some((key) => keys.has(key))) return session
+    return libraryLogin(api, (send) => library.logIn(profile, send))
+  }
 
-    // The library ignores a role without a source. Prometheus assumes it with the profile's own credentials
-    const role = {
-      RoleArn: keys.get('role_arn'),
-      RoleSessionName: keys.get('role_session_name'),
-      ExternalId: keys.get('external_id'),
-    }
-    return this.#assumeRole(api, role, session.credentials)
+  #assumeWebRole(api: Api, role: StsParameters, tokenFile: string): Promise<Session> {
+    const WebIdentityToken = decodeText(this.#ports.disk.read(tokenFile)).trim()
+    return this.#assumeRole(api, { ...role, WebIdentityToken }, null)
   }
 
   /** Exchanges `credentials`, or without them a web identity, for those of a role. */
   async #assumeRole(api: Api, parameters: StsParameters, credentials: AwsCredentials | null): Promise<Session> {
     const action = credentials === null ? 'AssumeRoleWithWebIdentity' : 'AssumeRole'
     const form = new URLSearchParams({ Action: action, Version: '2011-06-15' })
-    for (const [name, value] of Object.entries(parameters)) if (value !== undefined) form.set(name, String(value))
+    for (const [name, value] of Object.entries(parameters)) if (value !== undefined) form.set(name, value)
     if (!form.get('RoleSessionName')) form.set('RoleSessionName', `promhive-${Math.floor(this.#ports.clock.nowMs())}`)
 
     await this.region(api)

@@ -20,8 +20,8 @@ export type SendLogin = (
 export interface AwsLibrary {
   /** The keys of a profile in both files. Empty if there is no such profile. */
   profileKeys(profile: AwsProfile): Promise<ReadonlyMap<string, string>>
-  /** Logs in as the profile says: with keys, a role, a web identity, SSO or a program. */
-  logIn(profile: AwsProfile, assumeRole: AssumeRole, send: SendLogin): Promise<AwsSession>
+  /** Logs in with the profile's SSO, `credential_process` or `credential_source`. The caller assumes its role. */
+  logIn(profile: AwsProfile, send: SendLogin): Promise<AwsSession>
 }
 
 /** The name of a profile, and the two files that may have it. An absent file has the text ''. */
@@ -29,13 +29,6 @@ export type AwsProfile = Readonly<{ name: string; config: AwsFile; credentials: 
 export type AwsFile = Readonly<{ path: string; text: string }>
 /** Credentials, and the time at which they expire. */
 export type AwsSession = Readonly<{ credentials: AwsCredentials; untilMs: number }>
-/**
- * Requests the credentials of a role from AWS' Security Token Service (STS).
- * @param credentials null if `parameters` have a `WebIdentityToken` instead.
- */
-export type AssumeRole = (parameters: StsParameters, credentials: AwsCredentials | null) => Promise<AwsSession>
-/** Parameters that are undefined are not sent. */
-export type StsParameters = Readonly<Record<string, string | number | undefined>>
 
 /** A bearer token; '' if the service gave none. */
 export type Token = Readonly<{ token: string; validForMs: number }>

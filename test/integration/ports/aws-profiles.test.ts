@@ -77,6 +77,28 @@ it('assumes a role with credential_source or a web identity', async () => {
   expect(calls.at(-1)).toBe('AssumeRoleWithWebIdentity')
 })
 
+it.each([
+  ['a source with keys and a role', `source_profile = p\n[profile p]\nrole_arn = B\n${keys('OWN')}`, ['OWN', 'B']],
+  ['keys and credential_source', `credential_source = Ec2InstanceMetadata\n${keys('OWN')}`, ['OWN']],
+  [
+    'two sources',
+    `source_profile = p\ncredential_source = Environment\n${keys('OWN')}\n[profile p]\n${keys('P')}`,
+    ['P'],
+  ],
+  ['mfa_serial', `mfa_serial = m\nsource_profile = p\n[profile p]\n${keys('P')}`, ['P']],
+])('assumes each role of a profile with %s', async (_, rest, signers) => {
+  const { calls, logIn } = await machine()
+  expect(await logIn(`[default]\nrole_arn = A\n${rest}`)).toBe('A')
+  expect(calls).toEqual(signers.map((signer) => `AssumeRole by ${signer}`))
+})
+
+it('prefers the web identity of a profile to its keys', async () => {
+  const { home, calls, logIn } = await machine()
+  writeFileSync(join(home, 'token'), 'token')
+  expect(await logIn(`[default]\nrole_arn = A\nweb_identity_token_file = ${home}/token\n${keys('OWN')}`)).toBe('A')
+  expect(calls).toEqual(['AssumeRoleWithWebIdentity'])
+})
+
 it('reads the file again for each login, in the forms that editors save', async () => {
   const { logIn } = await machine()
   expect(await logIn(Buffer.from(`\ufeff[default]\r\n${keys('UTF16')}`, 'utf16le'))).toBe('UTF16')

@@ -4,7 +4,7 @@ import { exec } from 'node:child_process'
 import { fromIni } from '@aws-sdk/credential-provider-ini'
 import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
 import { buildQueryString, HttpResponse, type HttpRequest } from '@smithy/core/protocols'
-import type { AssumeRole, AwsProfile, AwsSession, SendLogin } from '../../clouds.ts'
+import type { AwsProfile, AwsSession, SendLogin } from '../../clouds.ts'
 
 type Identity = Readonly<{ accessKeyId: string; secretAccessKey: string; sessionToken?: string; expiration?: Date }>
 
@@ -16,14 +16,12 @@ export async function profileKeys(profile: AwsProfile): Promise<ReadonlyMap<stri
   return new Map(Object.entries(profiles[profile.name] ?? {}) as [string, string][])
 }
 
-export async function logIn(profile: AwsProfile, assumeRole: AssumeRole, send: SendLogin): Promise<AwsSession> {
+export async function logIn(profile: AwsProfile, send: SendLogin): Promise<AwsSession> {
   const provider = fromIni({
     ...supplyFiles(profile),
     profile: profile.name,
-    roleAssumer: async (source, parameters) =>
-      toIdentity(await assumeRole({ ...parameters }, toSession(source).credentials)),
-    roleAssumerWithWebIdentity: async ({ RoleArn, RoleSessionName, WebIdentityToken }) =>
-      toIdentity(await assumeRole({ RoleArn, RoleSessionName, WebIdentityToken: WebIdentityToken.trim() }, null)),
+    // With `credential_source`, the library would go on to assume the role
+    roleAssumer: async (source) => source,
     clientConfig: { requestHandler: { handle: (request: HttpRequest) => handle(request, send) }, maxAttempts: 1 },
   })
   return toSession(await provider())
@@ -85,9 +83,4 @@ function runProgram(
 function toSession({ accessKeyId, secretAccessKey, sessionToken = '', expiration }: Identity): AwsSession {
   const credentials = { accessKey: accessKeyId, secretKey: secretAccessKey, sessionToken }
   return { credentials, untilMs: expiration?.getTime() ?? Infinity }
-}
-
-function toIdentity({ credentials: { accessKey, secretKey, sessionToken }, untilMs }: AwsSession): Identity {
-  const expiry = Number.isFinite(untilMs) && { expiration: new Date(untilMs) }
-  return { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken, ...expiry }
 }
