@@ -106,6 +106,17 @@ it('reads the file again for each login, in the forms that editors save', async 
   expect(await logIn(`[default]\n${keys('capitals').toUpperCase()}`)).toBe('CAPITALS')
 })
 
+it.each(['my profile', 'prüfung', 'a=b,c'])('finds the profile %s', async (name) => {
+  const { logIn } = await machine({ AWS_PROFILE: name })
+  expect(await logIn(`[profile ${name}]\n${keys('KEYS')}`)).toBe('KEYS')
+  expect(await logIn(`[profile ${name}]\ncredential_process = ${keyProgram('PROGRAM')}`)).toBe('PROGRAM')
+})
+
+it("merges both sections of the default profile, instead of using the instance's role", async () => {
+  const { logIn } = await machine()
+  expect(await logIn(`[default]\n${keys('KEYS')}\n[profile default]\nregion = r`)).toBe('KEYS')
+})
+
 it('prefers keys in the environment to AWS_PROFILE, as Prometheus does', async () => {
   const { logIn } = await machine({ AWS_PROFILE: 'p', AWS_ACCESS_KEY_ID: 'ENV', AWS_SECRET_ACCESS_KEY: 's' })
   expect(await logIn(`[profile p]\n${keys('PROFILE')}`)).toBe('ENV')

@@ -13,13 +13,13 @@ const programTimeoutMs = 60_000
 
 export async function profileKeys(profile: AwsProfile): Promise<ReadonlyMap<string, string>> {
   const profiles = await parseKnownFiles(supplyFiles(profile))
-  return new Map(Object.entries(profiles[profile.name] ?? {}) as [string, string][])
+  return new Map(Object.entries(profiles[escapeName(profile.name)] ?? {}) as [string, string][])
 }
 
 export async function logIn(profile: AwsProfile, send: SendLogin): Promise<AwsSession> {
   const provider = fromIni({
     ...supplyFiles(profile),
-    profile: profile.name,
+    profile: escapeName(profile.name),
     // With `credential_source`, the library would go on to assume the role
     roleAssumer: async (source) => source,
     clientConfig: { requestHandler: { handle: (request: HttpRequest) => handle(request, send) }, maxAttempts: 1 },
@@ -32,7 +32,10 @@ export async function logIn(profile: AwsProfile, send: SendLogin): Promise<AwsSe
  * file only once, and takes one that is unreadable or in UTF-16 for an empty one.
  */
 function supplyFiles({ config, credentials }: AwsProfile): Readonly<{ filepath: string; configFilepath: string }> {
-  for (const { path, text } of [config, credentials]) externalDataInterceptor.interceptFile(path, normalize(text))
+  externalDataInterceptor.interceptFile(credentials.path, normalize(credentials.text))
+  // The library would let one of these two sections replace the other
+  const configText = normalize(config.text).replace(/^\[profile default\]/gm, '[default]')
+  externalDataInterceptor.interceptFile(config.path, configText)
   return { filepath: credentials.path, configFilepath: config.path }
 }
 
@@ -40,9 +43,19 @@ function supplyFiles({ config, credentials }: AwsProfile): Readonly<{ filepath: 
 function normalize(text: string): string {
   return text
     .replace(/\r\n?/g, '\n')
-    .replace(/^[ \t]*\[(.*?)\].*/gm, (_, name: string) => `[${name.trim().replace(/\s+/g, ' ')}]`)
+    .replace(/^[ \t]*\[(.*?)\].*/gm, (_, name: string) => `[${normalizeHeader(name)}]`)
     .replace(/^[ \t]*\w+(?=[ \t]*=)/gm, (key) => key.toLowerCase())
     .replace(/^([ \t]*\w+[ \t]*=[ \t]*)(["'])([^"'\n]*)\2(?=[ \t]*([#;].*)?$)/gm, '$1$3')
+}
+
+function normalizeHeader(header: string): string {
+  const [, kind = '', name = ''] = /^(profile |sso-session )?(.*)/s.exec(header.trim().replace(/\s+/g, ' '))!
+  return kind + (kind === 'sso-session ' ? name : escapeName(name))
+}
+
+/** The library ignores a profile whose name has other characters than these, such as a space or an umlaut. */
+function escapeName(name: string): string {
+  return name.replace(/[^\w@+.:/-]/gu, (character) => `%${character.codePointAt(0)!.toString(16)}%`)
 }
 
 /** Sends a request of the library's clients for SSO. */
