@@ -51,7 +51,7 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
     evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: actualFile(address) }),
     pause: (address, forMs) => {
       const group = { kind: 'group', of: address.name, one: actualFile(address) } as const
-      return deps.request(channels.pauseGroup, pauseOrder(deps.clock, group, forMs))
+      return pause(deps, channels.pauseGroup, group, forMs)
     },
   }
 }
@@ -66,10 +66,23 @@ function lacksGroups(running: readonly Pick<RuleGroup, 'name'>[], configured: re
   return false
 }
 
-/** An order to pause. `of` names a scrape pool or rule group, and `one` is a target's URL or the group's file. */
-function pauseOrder(clock: Clock, subject: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: number): Pause {
+/**
+ * Pauses targets or rule groups, and returns their new status. If none is found, no pause is ordered: it would hit one
+ * that appears later, or one on a node that cannot be asked now. The end of a pause is always ordered.
+ * @param subject `of` names a scrape pool or rule group, and `one` is a target's URL or the group's file.
+ */
+async function pause<Status>(
+  { clock, request }: Pick<ControlDependencies, 'clock' | 'request'>,
+  channel: Channel<Pause, readonly Status[]>,
+  subject: Pick<Pause, 'kind' | 'of' | 'one'>,
+  forMs: number,
+): Promise<readonly Status[]> {
+  // An order from 1970 finds the same targets or groups, but has expired, so no node keeps it
+  const lookup = { ...subject, untilMs: 0, orderedMs: 0 }
+  if (forMs > 0 && (await request(channel, lookup)).length === 0) return []
+
   const orderedMs = Math.round(clock.nowMs())
-  return { ...subject, untilMs: orderedMs + forMs, orderedMs }
+  return request(channel, { ...subject, untilMs: orderedMs + forMs, orderedMs })
 }
 
 export function targetsBackend({ request, loaded, clock, metadata, isHive }: ControlDependencies): TargetsBackend {
@@ -102,7 +115,7 @@ export function targetsBackend({ request, loaded, clock, metadata, isHive }: Con
     scrapeNow: (address) => request(channels.scrapeNow, address),
     pause: (address, forMs) => {
       const target = { kind: 'target', of: address.scrapePool, one: address.scrapeUrl } as const
-      return request(channels.pauseTargets, pauseOrder(clock, target, forMs))
+      return pause({ clock, request }, channels.pauseTargets, target, forMs)
     },
   }
 }

@@ -14,9 +14,6 @@ import { invalidParameter } from './parameters.ts'
 import { groupData } from './rule-routes.ts'
 import { requiredParameter, targetData } from './target-routes.ts'
 
-/** The duration with which a pause is ended. */
-const endPauseMs = 0
-
 export function orderRoutes(edge: Edge): Route[] {
   return Object.entries(actorOrders(edge.backend, edge.options)).map(([path, execute]) => ({
     methods: ['POST'],
@@ -69,26 +66,17 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
     throw new PromhiveError('NOT_FOUND', `there is no rule group ${quote(name)}${fileClause}`)
   }
 
-  /**
-   * Pauses a target or group. If none is found, the pause is withdrawn, so that it does not hit one that appears later.
-   */
-  const pause = async <T>(form: Form, execute: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
-    const forMs = parsePauseMs(form)
-    const found = await execute(forMs)
-    return found.length === 0 && forMs > 0 ? execute(endPauseMs) : found
-  }
-
   return {
     'targets/scrape': (form: Form) => orderTargets(form, (address) => targets.scrapeNow(address)),
-    'targets/pause': (form: Form) =>
-      orderTargets(form, (address) => pause(form, (forMs) => targets.pause(address, forMs))),
+    'targets/pause': (form: Form) => orderTargets(form, (address) => targets.pause(address, parsePauseMs(form))),
     'rules/evaluate': async (form: Form) => {
       const address = parseGroupAddress(form)
       return groupsData(await rules.evaluateNow(address), address)
     },
     'rules/pause': async (form: Form) => {
-      const groups = await pause(form, (forMs) => rules.pause(parseGroupAddress(form), forMs))
-      return groupsData(groups, parseGroupAddress(form))
+      const forMs = parsePauseMs(form)
+      const address = parseGroupAddress(form)
+      return groupsData(await rules.pause(address, forMs), address)
     },
   }
 }
