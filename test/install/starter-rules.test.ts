@@ -71,6 +71,7 @@ const outage = {
   promhive_graph: 'probe_success == 0',
   promhive_target_down: 'true',
   promhive_responds: '',
+  promhive_problem: '',
 }
 const otherAnnotations = {
   ProbeFailed: { ...outage, promhive_check_selectors: 'false', promhive_partial_data: 'false' },

@@ -8,8 +8,8 @@
 // 5. container metadata
 // 6. instance metadata
 //
-// With `role_arn`, these credentials are then used to assume that role. AWS' library reads the profiles, and logs in for
-// those without keys. It is loaded only if a file with profiles exists, so saved receivers never run it.
+// With `role_arn`, these credentials are then used to assume that role. AWS' library reads the profiles, and logs in
+// for those without keys. It is loaded only if a file with profiles exists, so saved receivers never run it.
 import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { unlessUnusable } from '../base/file-errors.ts'
