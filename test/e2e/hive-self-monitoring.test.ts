@@ -49,9 +49,15 @@ it.skipIf(natsMissing !== '')(
     }
 
     const seriesOf = async (query: string) => (await hive.servers.a.api('query', { query })).result
-    const scrapedSinceRestart = `timestamp(promhive_cluster_configurations) > ${Date.now() / 1000}`
-    await expect.poll(() => seriesOf(scrapedSinceRestart), { timeout: 60_000, interval: 500 }).toHaveLength(3)
-    await expect.poll(() => seriesOf('ALERTS'), { timeout: 60_000, interval: 500 }).toEqual([])
+    const eventually = (query: string) => expect.poll(() => seriesOf(query), { timeout: 60_000, interval: 500 })
+    const restartedAt = Date.now() / 1000
+    await eventually(`timestamp(promhive_cluster_configurations) > ${restartedAt}`).toHaveLength(3)
+    // A node may see a NATS server missing just before its own restart. That sample stays visible for five minutes, and
+    // keeps HiveRedundancyLost pending for a third of its `for`. So the new samples are checked instead of that alert
+    const currentServers = `timestamp(promhive_cluster_nats_server{state="current"}) > ${restartedAt}`
+    await eventually(currentServers).toHaveLength(names.length ** 2)
+    await eventually('promhive_cluster_shards_short_of_copies > 0').toEqual([])
+    await eventually('ALERTS{alertname!="HiveRedundancyLost"}').toEqual([])
     expect(await seriesOf('last_over_time(ALERTS{alertstate="firing"}[1h])')).toEqual([])
   },
 )
