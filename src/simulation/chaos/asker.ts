@@ -84,9 +84,12 @@ export class Asker {
     })
 
     const query = `sum by (client) (count_over_time(${clientMetric}[${writtenRange(this.#clients)}]))`
-    const { values, isPartial, isRefused } = await valuesBy(node.url, 'client', query, timeMs)
+    const { values, isPartial, refusal } = await valuesBy(node.url, 'client', query, timeMs)
     if (isPartial) this.partial++
-    if (isRefused) this.refused++
+    if (refusal !== null) {
+      if (this.refused === 0) this.#timeline.emit(node.name, `is the first to refuse a query: ${refusal}`)
+      this.refused++
+    }
 
     let missing = 0
     for (const { name, count } of requiredCounts) missing += Math.max(0, count - (values.get(name) ?? 0))

@@ -170,9 +170,9 @@ export class BulkLoad {
 
   async #checkWrite(node: NodeHandle, { name, rounds, timeMs }: Group): Promise<void> {
     const query = `count by (group) (${bulkMetric}{group="${name}"} == ${rounds})`
-    const { values, isPartial, isRefused, hasInfos } = await valuesBy(node.url, 'group', query, timeMs)
+    const { values, isPartial, refusal, hasInfos } = await valuesBy(node.url, 'group', query, timeMs)
     if (isPartial) this.partial++
-    if (isRefused) this.refused++
+    if (refusal !== null) this.refused++
 
     const missing = seriesPerGroup - (values.get(name) ?? 0)
     if (missing === 0 || isPartial || hasInfos) return

@@ -25,7 +25,7 @@ export const newSecret = (): string => randomBytes(32).toString('hex')
 
 export const rules = `groups:
 - name: sums
-  rules: [{record: '${ruleSeries}', expr: sum(up)}]
+  rules: [{record: '${ruleSeries}', expr: 'sum(up{job="hosts"})'}]
 - name: alerts
   interval: 1s
   rules: [{alert: Down, expr: up == 0, for: 1s}]

@@ -27,7 +27,7 @@ function programsOn({ natsServers, nodes, alertmanagers }: Installation, machine
 async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: Stage): Promise<void> {
   const expect = (what: string, check: () => Promise<boolean>): Promise<void> =>
     until(`the survivor ${what}`, notifiedMsMax, check).catch((thrown: unknown) => report(messageOf(thrown)))
-  // The recording rule is `sum(up)`
+  // The recording rule counts the hosts that are up
   const isRecorded = async (): Promise<boolean> => {
     const [, survivor] = nodes
     const [hostsUp] = await values(survivor!.url, ruleSeries)

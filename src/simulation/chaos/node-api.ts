@@ -62,8 +62,8 @@ export async function samples(url: string, query: string): Promise<Series[]> {
 }
 
 /**
- * Runs an instant query. Returns the values by one label, whether the response is marked as partial, whether it was
- * refused for that, and whether it has infos, such as that a node which receives writes does not respond.
+ * Runs an instant query. Returns the values by one label, whether the response is marked as partial, the error if it
+ * was refused for that, and whether it has infos, such as that a node which receives writes does not respond.
  */
 export async function valuesBy(
   url: string,
@@ -71,14 +71,14 @@ export async function valuesBy(
   query: string,
   timeMs: number,
 ): Promise<
-  Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean; isRefused: boolean; hasInfos: boolean }>
+  Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean; refusal: string | null; hasInfos: boolean }>
 > {
   const form = new URLSearchParams({ query, time: String(timeMs / 1000) })
   const response = await fetch(`${url}/api/v1/query?${form}`, { signal: AbortSignal.timeout(responseMsMax) })
   if (!response.ok) {
     const text = await response.text()
     if (!text.includes('partial response')) throw new Error(`${url}: ${response.status} ${text}`)
-    return { values: new Map(), isPartial: true, isRefused: true, hasInfos: false }
+    return { values: new Map(), isPartial: true, refusal: text, hasInfos: false }
   }
 
   const {
@@ -92,7 +92,7 @@ export async function valuesBy(
   }
   const values = new Map(data.result.map(({ metric, value }) => [metric[label] ?? '', pointValue(value)]))
   const isPartial = warnings.some((warning) => warning.startsWith('partial response'))
-  return { values, isPartial, isRefused: false, hasInfos: infos.length > 0 }
+  return { values, isPartial, refusal: null, hasInfos: infos.length > 0 }
 }
 
 /** Runs an instant query, and returns the value of each series. */

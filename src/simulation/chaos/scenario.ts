@@ -195,7 +195,7 @@ async function filledLoad(
 async function warmUp({ nodes, pager, notifies }: Installation, clients: readonly Client[]): Promise<void> {
   await until('the hive works', warmUpMsMax, async () => {
     if (!(await isSettled(nodes))) return false
-    const [scrapedHosts] = await values(nodes[0]!.url, 'count(up)')
+    const [scrapedHosts] = await values(nodes[0]!.url, 'count(up{job="hosts"})')
     if (scrapedHosts !== hostNames.length) return false
     if (clients.some(({ acknowledged }) => acknowledged.length === 0)) return false
     if (!notifies) return true
