@@ -65,7 +65,11 @@ export class SharedRecords<R extends object> implements SharedState {
     try {
       if (path === null || !disk.exists(path)) return
       const stored = list(this.#check)(JSON.parse(utf8Text(disk.read(path))), wholeDocument)
-      for (const record of stored) this.#records.set(kind.idOf(record), record)
+      // A restored file has the records of several nodes
+      for (const record of stored) {
+        const known = this.#records.get(kind.idOf(record))
+        if (known === undefined || kind.supersedes(record, known)) this.#records.set(kind.idOf(record), record)
+      }
     } catch (thrown) {
       if (isShortage(thrown)) throw thrown
       logger.error({ path, err: messageOf(thrown) }, 'The file cannot be read: continuing without its records')
@@ -160,6 +164,19 @@ export class SharedRecords<R extends object> implements SharedState {
       // `#save` has logged the error, and will try again
     }
   }
+}
+
+/** One file with the records of several nodes' files. A damaged file adds none, as on its own node. */
+export function joinRecordFiles(contents: readonly Uint8Array[]): Uint8Array {
+  const texts = new Set<string>()
+  for (const bytes of contents) {
+    try {
+      for (const record of JSON.parse(utf8Text(bytes)) as unknown[]) texts.add(JSON.stringify(record))
+    } catch {
+      continue
+    }
+  }
+  return utf8Bytes(`[${[...texts].join(',')}]`)
 }
 
 function encodeRecords(records: readonly object[]): Uint8Array {

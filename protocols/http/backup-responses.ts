@@ -11,6 +11,7 @@ export const stateFolders: readonly string[] = [
   'retention',
   'rule-state',
   'saved',
+  'shared',
   'target-owners',
 ]
 /** The external labels and deletions of the storage that was backed up (src/storage/shards/shared/origin-file.ts). */
@@ -35,11 +36,16 @@ export const entryFiles: readonly string[] = [
 ]
 /** The history of alerts (protocols/bus/incident-records.ts). The files of several nodes are concatenated too. */
 export const incidentsFile = 'incidents/records'
+/**
+ * Has a JSON list for each kind of shared records that users would miss (cluster/shared-state/records.ts). The lists of
+ * several nodes are joined, and their reader applies the kind's merge rule.
+ */
+export const sharedRecordsFolder = 'shared'
 /** The Pushgateway's groups (src/ingest/pushgateway/persistence.ts). A backup has no journal of later changes. */
 export const pushedGroupsFile = 'pushgateway/metrics'
 
-/** Which node scrapes which local targets (actors/membership/work/target-owners.ts). Only the backup of a hive has it.
- */ export const targetOwnersFile = 'target-owners/nodes.json'
+/** Which node scrapes which local targets (actors/membership/work/target-owners.ts). Only a hive's backup has it. */
+export const targetOwnersFile = 'target-owners/nodes.json'
 
 /** `path` is relative to a data directory. */
 export type BackupFile = Readonly<{ path: string; bytes: number }>

@@ -6,8 +6,10 @@ import {
   originFile,
   pushedGroupsFile,
   retentionFile,
+  sharedRecordsFolder,
   targetOwnersFile,
 } from '../../../protocols/http/backup-responses.ts'
+import { joinRecordFiles } from '../../../cluster/shared-state/records.ts'
 import { silentLogger } from '../../core/base/logger.ts'
 import { DocumentFolder, type DocumentKind } from '../../config/saved/folder.ts'
 import { documentKinds } from '../../config/saved/kinds.ts'
@@ -32,6 +34,8 @@ export function mergeState(disk: Disk, nodeDirectories: readonly string[], desti
   // concatenated
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
+  const recordFiles = new Set(existingCopies(sharedRecordsFolder).flatMap((folder) => disk.list(folder)))
+  for (const name of recordFiles) mergeFile(`${sharedRecordsFolder}/${name}`, joinRecordFiles)
 
   // This file says to which node each target on loopback belongs. The backup takes it, and the retention, from
   // only one node

@@ -1,6 +1,6 @@
 // Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents,
-// pushed groups, saved documents, its retention, and the machines of local targets. The files get the paths that they
-// have in a data directory by default.
+// pushed groups, saved documents, shared records, its retention, and the machines of local targets. The files get the
+// paths that they have in a data directory by default.
 // A local target, such as localhost:9100, can be scraped only from its own machine. Incidents are the alerts' history.
 import { filesBelow } from '../../core/ports/files-below.ts'
 import { writeTargetOwners } from '../../../actors/membership/work/target-owners.ts'
@@ -11,6 +11,7 @@ import {
   incidentsFile,
   pushedGroupsFile,
   retentionFile,
+  sharedRecordsFolder,
   stateFolders,
   targetOwnersFile,
 } from '../../../protocols/http/backup-responses.ts'
@@ -73,10 +74,8 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
   if (hiveTable !== undefined && folders.includes(directoryOf(targetOwnersFile)))
     writeTargetOwners(disk, `${to}/${targetOwnersFile}`, hiveTable())
 
-  const documentPaths = Object.values(documentKinds).flatMap(({ directory }) =>
-    filesBelow(disk, `${dataDirectory}/${directory}`),
-  )
-  for (const path of documentPaths) {
+  const directories = [...Object.values(documentKinds).map(({ directory }) => directory), sharedRecordsFolder]
+  for (const path of directories.flatMap((directory) => filesBelow(disk, `${dataDirectory}/${directory}`))) {
     const relativePath = path.slice(`${dataDirectory}/`.length)
     if (!path.endsWith('.tmp')) writeIfIncluded(relativePath, disk.read(path))
   }
