@@ -29,3 +29,4 @@ trial:
     src/storage/shards/shared,
     src/storage/query,
   ]
+availability: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]

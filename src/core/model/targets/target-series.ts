@@ -6,6 +6,8 @@ export const targetMetrics = {
   cause: 'promhive_scrape_cause',
   /** 1, with those of `infoLabels` that the target has. It exists only if there is one. */
   info: 'promhive_target_info',
+  /** How often the target is scraped or checked, which tells reports of availability how long a result holds. */
+  interval: 'promhive_target_interval_seconds',
   // The thresholds, which also have `thresholdLabel`
   slowAbove: 'promhive_target_slow_above_seconds',
   diskPercent: 'promhive_target_disk_threshold_ratio',
