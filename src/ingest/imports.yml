@@ -14,4 +14,5 @@ pushgateway:
   ]
 ha-pairs: [src/core/base, src/core/model, protocols]
 receiver: [src/core/base, src/core/model, protocols, src/ingest/ha-pairs]
-checks: [src/core/base, src/core/model, src/core/ports, protocols/bus, protocols/http/checks.ts]
+checks:
+  [src/core/base, src/core/model, src/core/ports, protocols/bus, protocols/http/checks.ts, protocols/http/objectives.ts]

@@ -3,10 +3,13 @@
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { labelValue } from '../../core/model/labels.ts'
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
+import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import type { HttpResponse } from '../../core/ports/http.ts'
 import { kindOfAddress } from '../checks/definition.ts'
 import { printFormerNames } from '../checks/former-name-metrics.ts'
+import { printObjectiveMetrics } from '../checks/objective-metrics.ts'
 import { notRun, printCheckMetrics, type CheckResult } from '../checks/result.ts'
 import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import type { Target } from './target.ts'
@@ -33,7 +36,11 @@ export async function runTargetCheck(
   return result
 }
 
-export function responseOfCheck({ url, allLabels }: Target, result: CheckResult): HttpResponse {
-  const body = utf8Bytes(printCheckMetrics(kindOfAddress(url), result) + printFormerNames(formerNamesOf(allLabels)))
+export function responseOfCheck({ url, allLabels, intervalMs }: Target, result: CheckResult): HttpResponse {
+  const body = utf8Bytes(
+    printCheckMetrics(kindOfAddress(url), result) +
+      printFormerNames(formerNamesOf(allLabels)) +
+      printObjectiveMetrics(labelValue(allLabels, settingLabels.objective), intervalMs, result.state),
+  )
   return { status: 200, headers, body, wireBytes: body.length }
 }

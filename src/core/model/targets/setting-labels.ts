@@ -11,6 +11,8 @@ export const settingLabels = {
   severity: '__promhive_severity__',
   /** The response time above which a check is slow, as a duration. */
   slowAbove: '__promhive_slow_above__',
+  /** The share of the time that a check must be up, in percent. */
+  objective: '__promhive_objective__',
   /** How full or busy a machine may be, as numbers from 1 to 100. */
   diskPercent: '__promhive_disk_percent__',
   memoryPercent: '__promhive_memory_percent__',

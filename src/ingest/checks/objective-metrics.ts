@@ -1,0 +1,23 @@
+// The series from which rules learn a check's objective, and how fast its error budget is spent.
+import { objectiveMetrics, parseObjectivePercent, ratioOfPercent } from '../../../protocols/http/objectives.ts'
+import type { CheckResult } from './result.ts'
+
+const gauge = (name: string, help: string, value: number): string =>
+  `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${value}\n`
+
+/**
+ * In Prometheus' text format; '' without a valid objective. A failure carries its own weight in seconds, so that a sum
+ * of these samples is right after a change of the interval, and has none of the time in which no check ran.
+ */
+export function printObjectiveMetrics(objective: string, intervalMs: number, state: CheckResult['state']): string {
+  const { value: percent, problem } = parseObjectivePercent(objective)
+  if (problem !== null) return ''
+
+  const ratio = gauge(
+    objectiveMetrics.ofCheck,
+    'The share of the time that the check must be up.',
+    ratioOfPercent(percent),
+  )
+  if (state !== 'down') return ratio
+  return ratio + gauge(objectiveMetrics.downtime, 'The time for which this failed check stands.', intervalMs / 1000)
+}
