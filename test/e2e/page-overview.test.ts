@@ -300,4 +300,39 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await eventually(tiles).toEqual(['Targets down ? (1 not scraped yet)', 'Sites down 0 of 1 (+1 without data)'])
     await screenshot(page, 'overview-unchecked')
   })
+
+  it('filters the overview and the alerts by team, and names the problems without one', async () => {
+    const choice = page.getByRole('combobox', { name: 'Team' })
+    await page.goto(`${server.url}/overview`)
+    await eventually(headline).toMatch('1 target down')
+    expect(await choice.count()).toBe(0)
+
+    const sample = (__name__, instance, team, value) => ({
+      labels: Object.entries({ __name__, instance, job: 'teams', team }),
+      samples: [[value, Date.now()]],
+    })
+    await write(server, [
+      sample('up', 'cart:80', 'shop', 1),
+      sample('probe_success', 'cart.example.org', 'shop', 1),
+      sample('up', 'list:80', 'shopping', 0),
+      sample('probe_success', 'list.example.org', 'shopping', 0),
+    ])
+    await until('the alert', async () => (await server.api('alerts')).alerts.length === 2)
+    await page.reload()
+    await choice.selectOption('shop')
+    await eventually(headline).toBe(
+      'Team shop: No alerts firing, all targets and sites up. Without a team: 1 alert firing, 1 target down',
+    )
+    expect(await texts(region('Sites').getByRole('link'))).toEqual(['cart.example.org'])
+    await eventually(() => page.locator('main').innerText()).not.toMatch(/list|db-1|web-1/)
+    await screenshot(page, 'overview-team')
+
+    await choice.selectOption('shopping')
+    await eventually(headline).toMatch('Team shopping: 1 alert firing, 1 target down, 1 site down.')
+    await region('Alerts').getByRole('link', { name: 'All alerts' }).click()
+    await page.getByText('One alert without a team is firing.').waitFor()
+    await page.getByRole('button', { name: 'Firing 1' }).waitFor()
+    expect(await page.locator('main').innerText()).toMatch('list:80')
+    expect(await page.locator('main').innerText()).not.toMatch('db-1')
+  })
 })

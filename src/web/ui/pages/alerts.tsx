@@ -9,17 +9,20 @@ import { useMemo } from 'preact/hooks'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { deliveries, lostMessages, notificationTimes } from '../alerts/alerts-of-alertmanager.ts'
+import { isInformational } from '../alerts/severity.ts'
 import { useKnown } from '../alerts/use-known.ts'
 import { isTenant } from '../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi } from '../server/load.ts'
 import { DeadReceivers } from '../parts/decisions.tsx'
+import { isOfTeam, noTeam, TeamChoice, useTeam } from '../parts/team-choice.tsx'
 import { Chips, Choice, Filter } from '../design/choices.tsx'
 import { capitalized, countText, matches } from '../text.ts'
 import { AlertLines } from './alerts/alert-lines.tsx'
-import { receiversOf, rowsOf, searchedText, statesOf } from './alerts/alert-rows.ts'
+import { receiversOf, rowsOf, searchedText, statesOf, type Row } from './alerts/alert-rows.ts'
 import { useActiveIncidents } from './alerts/active-incidents.ts'
 import { Empty } from '../design/empty.tsx'
+import { Notice } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 
 /** The default label for grouping alerts. */
@@ -43,6 +46,7 @@ export default function AlertsPage() {
 
   const [chosenStates, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
+  const team = useTeam()
   const [groupBy, setGroupBy] = useParameter('by', byName)
 
   // By the fingerprint of an alert: its last notification if that failed, and the time of its last delivered one
@@ -56,7 +60,8 @@ export default function AlertsPage() {
     [answer, alertmanagerState, incidents],
   )
 
-  const searchedRows = search === '' ? allRows : allRows.filter((row) => matches(search, searchedText(row)))
+  const teamRows = allRows.filter(({ alert }) => isOfTeam(alert.labels, team))
+  const searchedRows = search === '' ? teamRows : teamRows.filter((row) => matches(search, searchedText(row)))
   const countInState = (state: string): number => searchedRows.filter((row) => statesOf(row).includes(state)).length
   const shownRows = searchedRows.filter(
     (row) => chosenStates.length === 0 || statesOf(row).some((state) => chosenStates.includes(state)),
@@ -73,6 +78,7 @@ export default function AlertsPage() {
   return (
     <>
       <PageHeader title="Alerts">
+        <TeamChoice shown={allRows.map(({ alert }) => alert.labels)} />
         <label>
           <span class="quiet">Group by</span>{' '}
           <Choice
@@ -103,6 +109,7 @@ export default function AlertsPage() {
         />
       </div>
       <DeadReceivers history={history?.data} />
+      {team !== null && <FiringWithoutTeam rows={allRows} />}
       {isReliable(loaded) && allRows.length === 0 && <NoAlerts rules={rules} />}
       {allRows.length > 0 && shownRows.length === 0 && (
         <Empty icon={SearchX} title="No alerts match the filter">
@@ -125,6 +132,20 @@ export default function AlertsPage() {
         </section>
       ))}
     </>
+  )
+}
+
+/** Alerts without a team may concern any team, such as those about this server. */
+function FiringWithoutTeam({ rows }: { rows: readonly Row[] }) {
+  const firing = rows.filter(
+    ({ alert: { state, labels } }) => state === 'firing' && isOfTeam(labels, noTeam) && !isInformational(labels),
+  )
+  if (firing.length === 0) return null
+  return (
+    <Notice>
+      {firing.length === 1 ? 'One alert without a team is' : `${countText(firing.length)} alerts without a team are`}{' '}
+      firing. <a href="alerts?state=firing&by=team">Show all teams</a>
+    </Notice>
   )
 }
 

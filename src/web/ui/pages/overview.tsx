@@ -5,6 +5,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { useSampledRange } from '../graphs/sampled-range.ts'
 import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
+import { TeamChoice, useTeam } from '../parts/team-choice.tsx'
 import { isTenant } from '../server/caller.ts'
 import { nowMs, useNow } from '../server/clock.ts'
 import { useApiState } from '../server/load.ts'
@@ -21,6 +22,7 @@ import styles from './overview/overview.module.css'
 import { OverviewSection } from './overview/section.tsx'
 import { Sites, useSites } from './overview/sites.tsx'
 import { Summary } from './overview/summary.tsx'
+import { viewOfTeam } from './overview/team-view.ts'
 import { isTrial } from '../navigation/address.ts'
 
 /** Graphs of a longer range are refreshed less often: they cost more, and change more slowly. */
@@ -36,16 +38,20 @@ export default function OverviewPage() {
   const refreshTick = useNow(endMs - startMs > shortRangeMsMax ? longRangeRefreshMs : shortRangeRefreshMs)
   const range = useSampledRange(chosenRange, setRange, refreshTick)
 
-  const alerts = useAlerts()
-  const targets = useApiState<TargetsOverview>('api/v1/targets/overview', {
-    parameters: { health: 'down' },
+  const team = useTeam()
+  const allAlerts = useAlerts()
+  const allTargets = useApiState<TargetsOverview>('api/v1/targets/overview', {
+    // The counts cover all teams, so a team's targets that are not scraped yet must be listed
+    parameters: { health: team === null ? 'down' : ['down', 'unknown'] },
     everyMs: 10_000,
   })
   // Faults that keep alerts from firing or arriving, such as a job without targets
   const blindSpots = useBlindSpots()
   // All checks and blackbox probes
-  const sites = useSites()
-  const machines = useMachines(alerts.firing)
+  const allSites = useSites()
+  const allMachines = useMachines(allAlerts.firing)
+  const everything = { alerts: allAlerts, targets: allTargets, sites: allSites, machines: allMachines }
+  const { alerts, targets, sites, machines } = viewOfTeam(everything, team)
 
   // The code of these sections is loaded separately, so that the summary appears sooner
   const Changes = useLater(async () => (await import('./overview/changes.tsx')).Changes)
@@ -53,24 +59,25 @@ export default function OverviewPage() {
 
   // Alerts may be missing while there is a blind spot. Mere notes stay below them
   const leadsWithBlindSpots = blindSpots.all.length > 0
-  const counts = targets.answer?.data.counts
+  const counts = allTargets.answer?.data.counts
   const mayShowNextStep = !isTenant && !isTrial
   // `gaps` are the server's warnings that data is missing
   const isComplete = alerts.loaded.answer !== null && alerts.loaded.gaps.length === 0 && targets.gaps.length === 0
 
   const alertLabels = alerts.firing.map(({ alert }) => alert.labels).filter((labels) => !isInformational(labels))
   const downTargetLabels = (targets.answer?.data.pools ?? []).flatMap((pool) =>
-    pool.targets.map(({ labels }) => labels),
+    pool.targets.filter(({ health }) => health === 'down').map(({ labels }) => labels),
   )
   const troubledJobs = [...alertLabels, ...downTargetLabels].flatMap((labels) => labels['job'] ?? [])
   return (
     <>
       <PageHeader title="Overview">
+        <TeamChoice />
         <TimePicker range={chosenRange} set={setRange} isDefault={chosenRange === firstRange} />
       </PageHeader>
       <div>
         <LoadBoundary>
-          <Summary {...{ alerts, targets, blindSpots, sites, machines, range }} />
+          <Summary {...{ everything, team, blindSpots, range }} />
         </LoadBoundary>
       </div>
       {mayShowNextStep && isComplete && counts !== undefined && (
@@ -85,13 +92,13 @@ export default function OverviewPage() {
             {!leadsWithBlindSpots && <BlindSpots {...blindSpots} />}
           </div>
           <div class={styles.side}>
-            {Changes && <Changes chosen={chosenRange} range={range} />}
+            {Changes && <Changes chosen={chosenRange} range={range} team={team} />}
             <OverviewSection title="Dashboards" aside={<a href="dashboards">All dashboards</a>}>
               <Dashboards troubledJobs={troubledJobs} />
             </OverviewSection>
           </div>
           <div>
-            {Services && <Services range={range} />}
+            {Services && <Services range={range} team={team} />}
             <Machines {...machines} range={range} />
             <Sites {...sites} range={range} />
           </div>

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { alertChanges } from '../../../../src/web/ui/pages/overview/alert-changes.ts'
 import { tag } from '../../../../src/web/ui/pages/overview/combined-query.ts'
-import { headlineOf } from '../../../../src/web/ui/pages/overview/headline.ts'
+import { headlineOf, teamHeadlineOf } from '../../../../src/web/ui/pages/overview/headline.ts'
 import { servicesOf, sourcesOf } from '../../../../src/web/ui/pages/overview/service-rows.ts'
 import { targetChanges } from '../../../../src/web/ui/pages/overview/target-changes.ts'
 
@@ -35,6 +35,16 @@ it.each([
   [{ rules: { ...well.rules, unevaluated: 2 } }, 'off: 2 rules not evaluated yet'],
 ])('has a headline for %j', (change, expected) => {
   const { level, text } = headlineOf({ ...well, ...change })
+  expect(`${level}: ${text}`).toBe(expected)
+})
+
+it.each([
+  [{}, {}, 'good: Team shop: No alerts firing, all targets up'],
+  [{}, { alerts: ['bad'] }, 'warning: Team shop: No alerts firing, all targets up. Without a team: 1 alert firing'],
+  [{ blindSpots: 1 }, {}, 'bad: Team shop: 1 blind spot'],
+  [{ blindSpots: 1 }, { machinesMissing: 2 }, 'bad: Team shop: 1 blind spot. Without a team: 2 machines without data'],
+])('has a headline for a team with %j, and %j without a team', (change, withoutTeam, expected) => {
+  const { level, text } = teamHeadlineOf('shop', { ...well, ...change }, { ...well, ...withoutTeam })
   expect(`${level}: ${text}`).toBe(expected)
 })
 

@@ -7,6 +7,7 @@ import { hourMs } from '../../../../core/base/time/units.ts'
 import { State } from '../../design/state.tsx'
 import { incidentsApi, inSeconds, listLink, type Range } from '../../incidents/incident-text.ts'
 import { useNearby } from '../../incidents/nearby-events.ts'
+import { isOfTeam, teamMatcher, type Team } from '../../parts/team-choice.tsx'
 import { isReliable, useApi } from '../../server/load.ts'
 import { clockText, timeText } from '../../text.ts'
 import type { TimeRange } from '../../time/range.ts'
@@ -27,7 +28,7 @@ const noIncident = { id: '', labels: {} }
 const lengthsMax = { subject: 200, text: 300, detail: 200 }
 
 /** `chosen` is the range as the user wrote it, such as `now-1h`, and `range` is the same in ms. */
-type Props = Readonly<{ chosen: TimeRange; range: Range }>
+type Props = Readonly<{ chosen: TimeRange; range: Range; team: Team }>
 
 export const Changes = (props: Props) => (
   <OverviewSection title="Recent changes" aside={<a href={listLink(props.chosen)}>All incidents</a>}>
@@ -35,13 +36,13 @@ export const Changes = (props: Props) => (
   </OverviewSection>
 )
 
-function ChangeList({ chosen, range }: Props) {
+function ChangeList({ chosen, range, team }: Props) {
   const targetsRange = { startMs: Math.max(range.startMs, range.endMs - targetHours * hourMs), endMs: range.endMs }
   const nearby = useNearby(noIncident, [targetsRange], range.endMs)
   // "Now" was rounded down to a whole second. One more second includes alerts that have started firing since
   const alertsRange = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
   const incidents = useApi<IncidentList>(incidentsApi, {
-    parameters: { limit: String(incidentsMax) },
+    parameters: { limit: String(incidentsMax), 'match[]': team === null ? [] : `{${teamMatcher(team)}}` },
     liveParameters: inSeconds(alertsRange),
   })
   const [rowsMax, setRowsMax] = useState(initialRowCount)
@@ -51,7 +52,9 @@ function ChangeList({ chosen, range }: Props) {
   // Nearby events with a link are about alerts, which `alertChanges` lists already
   const changes = [
     ...alertChanges(incidents.answer?.data.incidents ?? [], alertsRange),
-    ...targetChanges([...related, ...elsewhere].filter(({ link }) => link === undefined)),
+    ...targetChanges(
+      [...related, ...elsewhere].filter(({ link, labels }) => link === undefined && isOfTeam(labels, team)),
+    ),
   ].sort((a, b) => b.atMs - a.atMs)
   const isComplete = isReliable(nearby) && gaps.length === 0 && isReliable(incidents)
 

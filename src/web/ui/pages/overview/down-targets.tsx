@@ -16,6 +16,7 @@ const linesMax = 4
 export function DownTargets({ loaded }: { loaded: LoadedApi<TargetsOverview> }) {
   const shown = (loaded.answer?.data.pools ?? [])
     .flatMap(({ name, targets }) => targets.map((target) => ({ pool: name, ...target })))
+    .filter(({ health }) => health === 'down')
     .slice(0, linesMax)
   if (shown.length === 0) return <WithoutRows title="Targets" loaded={loaded} />
 

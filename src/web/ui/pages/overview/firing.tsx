@@ -8,6 +8,7 @@ import { useKnown } from '../../alerts/use-known.ts'
 import { State } from '../../design/state.tsx'
 import { useLater } from '../../navigation/later.ts'
 import { DeadReceivers } from '../../parts/decisions.tsx'
+import { teamLink, useTeam } from '../../parts/team-choice.tsx'
 import { isTenant } from '../../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, useApiState } from '../../server/load.ts'
@@ -36,6 +37,7 @@ type Alerts = ReturnType<typeof useAlerts>
 
 export function Firing(alerts: Alerts) {
   const { loaded, sources, rules, all, firing } = alerts
+  const team = useTeam()
   // The alerts of the first lines of the list. One line may fold many alerts of the same name
   const shown = useMemo(() => linesOf(firing, { isGrouped: true }).slice(0, linesMax).flat(), [firing])
   const failingRuleCount = rules.filter(({ health }) => health === 'err').length
@@ -49,10 +51,12 @@ export function Firing(alerts: Alerts) {
         </a>
       )}
       {firing.length > shown.length && (
-        <a href="alerts?state=firing">{countText(firing.length - shown.length)} more firing</a>
+        <a href={teamLink('alerts?state=firing', team)}>{countText(firing.length - shown.length)} more firing</a>
       )}
-      {all.length > firing.length && <a href="alerts?state=pending">{countText(all.length - firing.length)} pending</a>}
-      <a href="alerts">All alerts</a>
+      {all.length > firing.length && (
+        <a href={teamLink('alerts?state=pending', team)}>{countText(all.length - firing.length)} pending</a>
+      )}
+      <a href={teamLink('alerts', team)}>All alerts</a>
     </>
   )
   return (
@@ -64,6 +68,7 @@ export function Firing(alerts: Alerts) {
 
 function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonly<{ shown: readonly Row[] }>) {
   const hasAlertmanager = showsAlertmanager(useFlags())
+  const team = useTeam()
   const history = useApi<HistoryResponse>('alertmanager/api/promhive/history', {
     parameters: deliveries,
     everyMs: 10_000,
@@ -85,7 +90,8 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
           {/* A tenant sees a shared rule only while it has an alert of that rule */}
           {rules.length > 0 || isTenant ? (
             <State of={areRulesHealthy ? 'good' : 'off'}>
-              {firing.length === 0 ? 'Nothing is firing.' : 'Only informational alerts are firing.'}
+              {firing.length === 0 ? 'Nothing is firing' : 'Only informational alerts are firing'}
+              {team !== null && ` for the team ${team}`}.
             </State>
           ) : (
             <State of="off">There are no alerting rules.</State>

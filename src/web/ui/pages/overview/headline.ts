@@ -20,22 +20,16 @@ export type Health = Readonly<{
   nodesUnresponsive: number
 }>
 
+/** The part of `Health` that can belong to a team. */
+export type TeamHealth = Pick<Health, 'alerts' | 'targets' | 'sites' | 'machinesMissing'>
+
 export type Headline = Readonly<{ level: StateKind; text: string }>
 
 export const counted = (count: number, noun: string): string => `${countText(count)} ${noun}${count === 1 ? '' : 's'}`
 
-export function headlineOf({
-  data,
-  alerts,
-  rules,
-  targets,
-  sites,
-  blindSpots,
-  machinesMissing,
-  nodesUnresponsive,
-}: Health): Headline {
-  // A problem that is not bad is a warning
-  const problems = [
+/** A problem that is not bad is a warning. */
+function problemsOf({ alerts, rules, targets, sites, blindSpots, machinesMissing, nodesUnresponsive }: Health) {
+  return [
     { count: blindSpots, phrase: counted(blindSpots, 'blind spot'), isBad: true },
     { count: alerts.length, phrase: `${counted(alerts.length, 'alert')} firing`, isBad: alerts.includes('bad') },
     { count: targets.down, phrase: `${counted(targets.down, 'target')} down`, isBad: true },
@@ -45,6 +39,24 @@ export function headlineOf({
     { count: machinesMissing, phrase: `${counted(machinesMissing, 'machine')} without data`, isBad: false },
     { count: sites.missing, phrase: `${counted(sites.missing, sites.noun)} without data`, isBad: false },
   ].filter(({ count }) => count > 0)
+}
+
+/** The headline of one team also names the problems that belong to no team, because they may be its own. */
+export function teamHeadlineOf(team: string, health: Health, withoutTeam: TeamHealth): Headline {
+  const { level, text } = headlineOf(health)
+  const noServerFaults = { rules: { ...health.rules, failing: 0 }, blindSpots: 0, nodesUnresponsive: 0 }
+  const problems = problemsOf({ ...health, ...noServerFaults, ...withoutTeam })
+  const teamText = `Team ${team}: ${text}`
+  if (problems.length === 0) return { level, text: teamText }
+  return {
+    level: level === 'bad' ? 'bad' : 'warning',
+    text: `${teamText}. Without a team: ${problems.map(({ phrase }) => phrase).join(', ')}`,
+  }
+}
+
+export function headlineOf(health: Health): Headline {
+  const { data, rules, targets, sites } = health
+  const problems = problemsOf(health)
   if (problems.length > 0) {
     const text = problems.map(({ phrase }) => phrase).join(', ')
     return {

@@ -60,6 +60,8 @@ function sourceOf(name: string, type: Metric['type']): Source | null {
   return { name, prefix, kind: 'native' }
 }
 
+const allOf = (...matchers: string[]): string => matchers.filter((matcher) => matcher !== '').join(', ')
+
 function rateExpression({ name, kind }: Source, matchers: string): string {
   const suffix = kind === 'classic' || kind === 'summary' ? '_count' : ''
   const rate = `rate(${name}${suffix}{${matchers}}[5m])`
@@ -69,13 +71,14 @@ function rateExpression({ name, kind }: Source, matchers: string): string {
 /**
  * One query with two results for each source: its rates by job and status, and its number of series by job. The label
  * `tag` names the result of each series.
+ * @param matcher selects some targets; '' for all.
  */
-export const servicesQuery = (sources: readonly Source[]): string =>
+export const servicesQuery = (sources: readonly Source[], matcher: string): string =>
   combined(
     Object.fromEntries(
       sources.flatMap((source) => [
-        [source.name, `sum by (job, ${statusLabels.join()}) (${rateExpression(source, 'job!=""')})`],
-        [`series ${source.name}`, `count by (job) (${rateExpression(source, 'job!=""')})`],
+        [source.name, `sum by (job, ${statusLabels.join()}) (${rateExpression(source, allOf('job!=""', matcher))})`],
+        [`series ${source.name}`, `count by (job) (${rateExpression(source, allOf('job!=""', matcher))})`],
       ]),
     ),
   )
@@ -96,19 +99,28 @@ const levelsWorstFirst = ['bad', 'warning', 'good']
 
 /**
  * The worst first. Within a level, the jobs of the monitoring itself come last.
- * @param samples the result of `servicesQuery`.
+ * @param samples the result of `servicesQuery` with the same `matcher`.
  */
-export function servicesOf(sources: readonly Source[], samples: readonly WireSeries[]): readonly Service[] {
+export function servicesOf(
+  sources: readonly Source[],
+  samples: readonly WireSeries[],
+  matcher = '',
+): readonly Service[] {
   const levelRank = ({ level }: Service): number => levelsWorstFirst.indexOf(level)
   const jobRank = ({ job }: Service): number => (ownJobs.includes(job) ? 1 : 0)
   return [...Map.groupBy(samples, ({ metric }) => metric['job']!)]
-    .flatMap(([job, jobSamples]) => serviceOf(job, sources, jobSamples) ?? [])
+    .flatMap(([job, jobSamples]) => serviceOf(job, sources, jobSamples, matcher) ?? [])
     .sort((a, b) => levelRank(a) - levelRank(b) || jobRank(a) - jobRank(b) || a.job.localeCompare(b.job))
 }
 
 const sumOf = (samples: readonly WireSeries[]): number => samples.reduce((sum, { value }) => sum + Number(value![1]), 0)
 
-function serviceOf(job: string, sources: readonly Source[], samples: readonly WireSeries[]): Service | null {
+function serviceOf(
+  job: string,
+  sources: readonly Source[],
+  samples: readonly WireSeries[],
+  matcher: string,
+): Service | null {
   const resultOf = (name: string) => samples.filter(({ metric }) => metric[tag] === name)
   /** The label that has a source's status codes; undefined if there is none. */
   const statusLabelOf = ({ name }: Source) =>
@@ -128,7 +140,7 @@ function serviceOf(job: string, sources: readonly Source[], samples: readonly Wi
     errorShare = sumOf(failed) / perSecond
   }
 
-  const jobMatcher = `job=${JSON.stringify(job)}`
+  const jobMatcher = allOf(`job=${JSON.stringify(job)}`, matcher)
   const expressions: Service['expressions'] = {}
   if (hasFewSeries(requests)) {
     expressions.rate = `sum(${rateExpression(requests, jobMatcher)})`

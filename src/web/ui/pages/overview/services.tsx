@@ -6,6 +6,7 @@ import { useMemo, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import type { SampledRange } from '../../graphs/sampled-range.ts'
 import { Sparkline } from '../../graphs/sparkline.tsx'
+import { teamMatcher, type Team } from '../../parts/team-choice.tsx'
 import { WithoutRows } from '../../parts/without-rows.tsx'
 import { formOf } from '../../server/api.ts'
 import { useNow } from '../../server/clock.ts'
@@ -22,7 +23,8 @@ const recentSeconds = 600
 const rateText = (perSecond: number): string => `${figureText(perSecond)}/s`
 const shareText = (share: number): string => `${figureText(share * 100)}%`
 
-export function Services({ range }: { range: SampledRange }) {
+export function Services({ range, team }: { range: SampledRange; team: Team }) {
+  const matcher = teamMatcher(team)
   const start = String(Math.floor(useNow(60_000) / 1000) - recentSeconds)
   const metricNames = useApiState<readonly string[]>('api/v1/label/__name__/values', {
     parameters: { 'match[]': namesSelector },
@@ -33,11 +35,11 @@ export function Services({ range }: { range: SampledRange }) {
   // The metrics among these that count requests
   const sources = useMemo(() => sourcesOf(metricNames.answer?.data ?? []), [metricNames.answer])
   const rates = useApiState<SeriesData>('api/v1/query', {
-    parameters: { query: servicesQuery(sources) },
+    parameters: { query: servicesQuery(sources, matcher) },
     everyMs,
     isEnabled: sources.length > 0,
   })
-  const services = useMemo(() => servicesOf(sources, rates.answer?.data.result ?? []), [sources, rates.answer])
+  const services = useMemo(() => servicesOf(sources, rates.answer?.data.result ?? [], matcher), [sources, rates.answer])
   const [rowsMax, setRowsMax] = useState(initialRowCount)
   if (services.length === 0)
     return <WithoutRows title="Services" loaded={isReliable(metricNames) ? rates : metricNames} />

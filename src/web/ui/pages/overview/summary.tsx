@@ -15,47 +15,58 @@ import { stateIcons, type StateKind } from '../../design/state.tsx'
 import type { Point } from '../../graphs/columns.ts'
 import type { SampledRange } from '../../graphs/sampled-range.ts'
 import { Sparkline } from '../../graphs/sparkline.tsx'
+import { noTeam, teamLink, teamMatcher, type Team } from '../../parts/team-choice.tsx'
 import { isHive, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, type Loaded, type LoadedApi } from '../../server/load.ts'
 import { capitalized, countText, queryLink } from '../../text.ts'
 import type { useBlindSpots } from './blind-spots.tsx'
 import { combined, tag } from './combined-query.ts'
-import type { useAlerts } from './firing.tsx'
-import { headlineOf, type Health } from './headline.ts'
-import type { useMachines } from './machines.tsx'
+import { headlineOf, teamHeadlineOf, type Health, type TeamHealth } from './headline.ts'
 import styles from './overview-summary.module.css'
-import type { useSites } from './sites.tsx'
+import { viewOfTeam, type View } from './team-view.ts'
 import { useTrends } from './trends.tsx'
 
-const targetsDownExpr = 'count(up) - sum(up)'
-const scrapedSeriesExpr = 'sum(scrape_samples_post_metric_relabeling)'
-const totalsQuery = combined({ targets: 'count(up)', down: targetsDownExpr, series: scrapedSeriesExpr })
-const trendExpressions = {
+const seriesOf = (metric: string, team: Team): string => (team === null ? metric : `${metric}{${teamMatcher(team)}}`)
+const downExpr = (metric: string, team: Team): string =>
+  `count(${seriesOf(metric, team)}) - sum(${seriesOf(metric, team)})`
+const scrapedSeriesExpr = (team: Team): string => `sum(${seriesOf('scrape_samples_post_metric_relabeling', team)})`
+
+const totalsQuery = (team: Team): string =>
+  combined({
+    targets: `count(${seriesOf('up', team)})`,
+    down: downExpr('up', team),
+    series: scrapedSeriesExpr(team),
+    ...(team !== null && { downWithoutTeam: downExpr('up', noTeam) }),
+  })
+
+const trendExpressions = (team: Team) => ({
   // Without alerts, the line is at zero while `up` has samples. Otherwise nothing is known, and it has a gap
-  alerts: 'count by (severity) (ALERTS{alertstate="firing"}) or 0 * count(up)',
-  down: targetsDownExpr,
-  sites: 'count(probe_success) - sum(probe_success)',
-  series: scrapedSeriesExpr,
-}
+  alerts: `count by (severity) (ALERTS{alertstate="firing", ${teamMatcher(team)}}) or 0 * count(up)`,
+  down: downExpr('up', team),
+  sites: downExpr('probe_success', team),
+  series: scrapedSeriesExpr(team),
+})
 
 type Props = Readonly<{
-  alerts: ReturnType<typeof useAlerts>
-  targets: LoadedApi<TargetsOverview>
+  /** What all teams have. */
+  everything: View
+  team: Team
   blindSpots: ReturnType<typeof useBlindSpots>
-  sites: ReturnType<typeof useSites>
-  machines: ReturnType<typeof useMachines>
   range: SampledRange
 }>
 
-export function Summary(props: Props) {
-  const { alerts, targets, sites, range } = props
-  const totals = useApi<SeriesData>('api/v1/query', { parameters: { query: totalsQuery }, everyMs: 10_000 })
+export function Summary({ everything, team, blindSpots, range }: Props) {
+  const view = viewOfTeam(everything, team)
+  const { alerts, targets, sites } = view
+  const totals = useApi<SeriesData>('api/v1/query', { parameters: { query: totalsQuery(team) }, everyMs: 10_000 })
   const hive = useApi<AlertCounts>('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: isHive(useFlags()) })
   // One range query for all sparklines. `trends(name)` gives the series of one expression
-  const trends = useTrends(trendExpressions, range)
+  const trends = useTrends(trendExpressions(team), range)
 
-  const health = healthOf(props, totals, hive)
-  const { level, text } = headlineOf(health)
+  const health = healthOf(view, blindSpots, totals, hive)
+  const withoutTeam = () =>
+    teamHealthOf(viewOfTeam(everything, noTeam), { total: 0, down: totalOf(totals, 'downWithoutTeam') })
+  const { level, text } = team === null ? headlineOf(health) : teamHeadlineOf(team, health, withoutTeam())
   const pendingCount = alerts.all.length - alerts.firing.length
   const suppressedCount = health.alerts.filter((state) => state === 'suppressed').length
   const scrapedSeriesCount = totalOf(totals, 'series')
@@ -74,7 +85,7 @@ export function Summary(props: Props) {
       <div class={styles.tiles}>
         <Tile
           title="Alerts firing"
-          link={health.alerts.length > 0 ? 'alerts?state=firing' : 'alerts'}
+          link={teamLink(health.alerts.length > 0 ? 'alerts?state=firing' : 'alerts', team)}
           count={health.alerts.length}
           note={alertNotes.join(' ')}
           level={health.alerts.includes('bad') ? 'bad' : 'warning'}
@@ -148,37 +159,45 @@ function targetsLink(count: number, { answer }: LoadedApi<TargetsOverview>): str
   return `${queryLink('up == 0', 'table')}&g0.range_input=1h`
 }
 
+const countWhere = <T,>(items: readonly T[], field: keyof T, value: string): number =>
+  items.filter((item) => item[field] === value).length
+
 function healthOf(
-  { alerts, targets, blindSpots, sites, machines }: Props,
+  view: View,
+  blindSpots: Props['blindSpots'],
   totals: LoadedApi<SeriesData>,
   hive: LoadedApi<AlertCounts>,
 ): Health {
-  const countWhere = <T,>(items: readonly T[], field: keyof T, value: string): number =>
-    items.filter((item) => item[field] === value).length
-  const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
+  const { alerts, targets, sites, machines } = view
   return {
+    ...teamHealthOf(view, { total: totalOf(totals, 'targets'), down: totalOf(totals, 'down') }),
     data: reliabilityOf([alerts.loaded, targets, blindSpots.loaded, sites.loaded, machines.loaded, totals, hive]),
-    alerts: alertsOf(alerts),
     rules: {
       total: alerts.rules.length,
       failing: countWhere(alerts.rules, 'health', 'err'),
       unevaluated: countWhere(alerts.rules, 'health', 'unknown'),
     },
-    // The series `up` also has the targets of agents that send by remote write
-    targets: {
-      total: Math.max(up + failed + unknown, totalOf(totals, 'targets')),
-      down: Math.max(failed, totalOf(totals, 'down')),
-      unknown,
-    },
+    blindSpots: blindSpots.all.length + blindSpots.omitted,
+    nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
+  }
+}
+
+/** @param upSeries the counts of the series `up`, which also has the targets of agents that send by remote write. */
+function teamHealthOf(
+  { alerts, targets, sites, machines }: View,
+  upSeries: Readonly<{ total: number; down: number }>,
+): TeamHealth {
+  const { up = 0, down = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
+  return {
+    alerts: alertsOf(alerts),
+    targets: { total: Math.max(up + down + unknown, upSeries.total), down: Math.max(down, upSeries.down), unknown },
     sites: {
       noun: sites.noun,
       total: sites.all.length,
       down: countWhere(sites.all, 'state', 'down'),
       missing: countWhere(sites.all, 'state', 'no data') + countWhere(sites.all, 'state', 'not checked'),
     },
-    blindSpots: blindSpots.all.length + blindSpots.omitted,
     machinesMissing: countWhere(machines.all, 'state', 'missing'),
-    nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
   }
 }
 
@@ -189,7 +208,7 @@ function reliabilityOf(sources: readonly Loaded<unknown>[]): Health['data'] {
 }
 
 /** Leaves out informational alerts, because a heartbeat such as `Watchdog` fires while everything works. */
-function alertsOf({ firing }: Props['alerts']): Health['alerts'] {
+function alertsOf({ firing }: View['alerts']): Health['alerts'] {
   return firing
     .filter(({ alert }) => !isInformational(alert.labels))
     .map(({ alert, fate }) => {
