@@ -1,8 +1,11 @@
 // The rights that an access file (--web.access.file) grants, and the response of /api/promhive/caller, which tells the
 // sender of a request who the server takes it for.
 
-/** `ingest` is for samples. `write` includes it, and adds sending alerts. `admin` includes all others. */
-export const rights = ['read', 'ingest', 'write', 'silence', 'edit', 'configure', 'admin'] as const
+/**
+ * `ingest` is for samples. `write` includes it, and adds sending alerts. `edit` includes `annotate`, and `admin` all
+ * others.
+ */
+export const rights = ['read', 'ingest', 'write', 'silence', 'annotate', 'edit', 'configure', 'admin'] as const
 export type Right = (typeof rights)[number]
 
 /** How a caller was identified. `session`: by the cookie of a login. `anonymous`: the request has no credentials. */

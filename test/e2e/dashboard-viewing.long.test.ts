@@ -270,7 +270,7 @@ describe.skipIf(missing !== '')(
       await expect.poll(orangeRows, { timeout: 40_000, interval: 1_000 }).toBe(4)
       await screenshot(page, 'strip')
       await page.getByRole('button', { name: 'More actions' }).click()
-      await page.getByRole('button', { name: 'Hide alerts and restarts' }).click()
+      await page.getByRole('button', { name: 'Hide alerts, restarts and deployments' }).click()
       await eventually(orangeRows).toBe(0)
     })
 

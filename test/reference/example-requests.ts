@@ -36,7 +36,7 @@ export async function exchangeExamples({
   await untilData(`${url}/api/v1/query?query=shop_queue_length offset 3s`, ({ result }) => result.length > 0)
   await untilData(`${trialUrl}/api/promhive/trial`, () => true)
 
-  for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards])
+  for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards, annotations])
     await topic(clientOf(url))
   await blindSpots(clientOf(url), url, alertmanagerUrl)
   await trial(clientOf(trialUrl))
@@ -117,6 +117,18 @@ async function alertmanager(ask: Ask): Promise<void> {
   await ask(`POST ${base}/schedules/{id}/skip`, { id }, { headers: asJson, body: '{}' })
   await ask(`GET ${base}/schedules`)
   await ask(`DELETE ${base}/schedules/{id}`, { id })
+}
+
+async function annotations(ask: Ask): Promise<void> {
+  const withBody = (body: object) => ({ headers: asJson, body: JSON.stringify(body) })
+  const { id } = await ask('POST /api/annotations', {}, withBody({ text: 'Deployed shop 2.4.1', tags: ['shop'] }))
+  await ask('POST /api/annotations/graphite', {}, withBody({ what: 'Deployed search 1.9', tags: ['search'] }))
+  await ask('GET /api/annotations', { tags: 'shop' })
+  const parameters = { id: String(id) }
+  await ask('GET /api/annotations/{id}', parameters)
+  await ask('PATCH /api/annotations/{id}', parameters, withBody({ timeEnd: Date.now() }))
+  await ask('PUT /api/annotations/{id}', parameters, withBody({ text: 'Deployed shop 2.4.2', tags: ['shop'] }))
+  await ask('DELETE /api/annotations/{id}', parameters)
 }
 
 async function incidents(ask: Ask): Promise<void> {

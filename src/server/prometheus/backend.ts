@@ -70,6 +70,7 @@ export type BackendDependencies = ReadDependencies &
     blindSpots: () => ApiBackend['blindSpots']
     knownTargets: () => TargetLookup
     cron: ApiBackend['cron']
+    annotations: ApiBackend['annotations']
     /** The record of which metrics queries have used. */
     useRecorder: () => MetricUseDependencies['recorder']
   }>
@@ -124,6 +125,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       noteSource: (client, targetIds, isAccepted) => deps.blindSpots().noteSource(client, targetIds, isAccepted),
     },
     cron: deps.cron,
+    annotations: deps.annotations,
     status: statusBackend(deps),
     admin: {
       deleteSeries: (selectors, startMs, endMs) => {

@@ -49,6 +49,7 @@ import type { Discovered } from '../../replication/setup/node-setup.ts'
 import { ruleSlots } from '../../analysis/incidents/rule-slots.ts'
 import { BlindSpotChecks, type CheckedParts } from '../blind-spots/checks.ts'
 import { BlindSpots } from '../blind-spots/list.ts'
+import { AnnotationStore } from '../annotations.ts'
 import { CronStore } from '../cron-store.ts'
 import { DurableRuleStore } from '../rule-store.ts'
 import { DeletionTimes } from '../targets/deletion-times.ts'
@@ -79,6 +80,7 @@ export class Roles {
   /** Null in an agent, which cannot read its samples. */
   readonly blindSpotChecks: BlindSpotChecks | null
   readonly cron: CronStore
+  readonly annotations: AnnotationStore
   readonly #scrapes: ScrapeManager
   /** Finds jobs whose targets other nodes reach and this one does not; null outside a hive. */
   readonly #reachCheck: ReachCheck | null
@@ -158,11 +160,13 @@ export class Roles {
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     })
     this.ruleStore = store
+    this.annotations = new AnnotationStore({ ...ports, registry, dataDirectory: settings.dataDirectory })
 
     // The kinds of state that the nodes of a hive share. A new kind is registered here
     registry.register(store)
     registry.register(this.blindSpots.store)
     registry.register(this.cron)
+    registry.register(this.annotations.records)
     registry.register(this.#pauses.orders)
     if (ports.signOuts !== undefined) registry.register(ports.signOuts)
 

@@ -623,6 +623,7 @@ export class Server {
       blindSpots: () => requireOpened(this.#opened).roles.blindSpots,
       knownTargets: () => requireOpened(this.#opened).roles.targets,
       cron: { report: (...report) => requireOpened(this.#opened).roles.cron.report(...report) },
+      annotations: () => requireOpened(this.#opened).roles.annotations,
       admin: () => requireOpened(this.#opened).admin,
       useRecorder: () => requireOpened(this.#opened).useRecorder,
       cluster: member?.backend(request, () => this.#setupWarnings) ?? null,

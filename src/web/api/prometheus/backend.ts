@@ -27,6 +27,7 @@ import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './writes/reserved-otlp.ts'
 import type { CardinalityBackend } from './usage/cardinality-routes.ts'
 import type { StorageBackend } from './usage/storage-routes.ts'
+import type { AnnotationsBackend } from './annotations/routes.ts'
 import type { CronBackend } from './writes/cron-route.ts'
 import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
@@ -60,6 +61,7 @@ export interface ApiBackend {
   /** What the server should watch and does not, and notifications that it cannot deliver. */
   readonly blindSpots: BlindSpotsBackend
   readonly cron: CronBackend
+  readonly annotations: () => AnnotationsBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend
   /** Reports what takes the space of the disk. */

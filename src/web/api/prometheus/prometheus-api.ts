@@ -11,6 +11,7 @@ import type { Surface } from '../edge/routes.ts'
 import { type Api, type EdgeTools, startEdge } from '../edge/server.ts'
 import { addedTargetRoutes, changedTargetsRoute } from './targets/added-target-routes.ts'
 import { adminRoutes } from './admin-routes.ts'
+import { annotationRoutes } from './annotations/routes.ts'
 import { applicationRoutes } from './application-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
 import { backtestRoutes } from './backtest-routes.ts'
@@ -275,6 +276,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...savedDocumentRoutes(edge),
     ...scoped(dashboardRoutes),
     ...dashboardEditRoutes(edge),
+    ...annotationRoutes(edge),
     ...scoped((scopedEdge) => federateRoute(scopedEdge, counters)),
     ...manageRoutes(edge),
     ...(edge.backend.trialRoutes ?? []),

@@ -1,7 +1,9 @@
 // Annotations of a dashboard: queries whose results are shown as marks in graphs.
 import { useMemo } from 'preact/hooks'
+import type { Annotation } from '../../../../protocols/http/annotations.ts'
 import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../../protocols/http/dashboards/dashboards.ts'
+import { markOf } from '../graphs/posted-annotations.ts'
 import { callApi, gapsIn, messageOf, type RequestHeaders } from '../server/api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
@@ -120,16 +122,21 @@ function appliesTo({ panels }: AnnotationData, panelId: number): boolean {
 
 /**
  * The marks of the panel with this `id`. Returns the same list as long as nothing changes.
+ * @param posted the annotations on the server that this dashboard shows.
  * @param builtInMarks restarts, new versions and alerts, to which the marks of annotations are added.
  */
 export const useMarksOfPanel = (
   annotationMarks: readonly AnnotationMarks[],
+  posted: readonly Annotation[],
   id: number,
   builtInMarks: readonly Mark[],
 ): readonly Mark[] =>
   useMemo(() => {
-    const marksOfPanel = annotationMarks.flatMap(({ annotation, marks }) =>
-      appliesTo(annotation, id) ? marks : noMarks,
-    )
+    const marksOfPanel = [
+      ...annotationMarks.flatMap(({ annotation, marks }) => (appliesTo(annotation, id) ? marks : noMarks)),
+      ...posted
+        .filter(({ dashboardUID, panelId }) => dashboardUID === '' || panelId === 0 || panelId === id)
+        .map(markOf),
+    ]
     return marksOfPanel.length === 0 ? builtInMarks : [...builtInMarks, ...marksOfPanel]
-  }, [annotationMarks, id, builtInMarks])
+  }, [annotationMarks, posted, id, builtInMarks])

@@ -1,10 +1,12 @@
-// Finds the marks of a time range: restarts, new versions and firing alerts. Each step of the queries covers all
-// samples since the previous one, so that a long range misses no short event.
+// Finds the marks of a time range: restarts, new versions, firing alerts and posted annotations. Each step of the
+// queries covers all samples since the previous one, so that a long range misses no short event.
 //
 // A mark is an event that graphs draw over their lines.
+import type { Annotation } from '../../../../protocols/http/annotations.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
+import { annotationsApi, annotationsWithin } from '../graphs/posted-annotations.ts'
 import { incidentsApi, inSeconds } from '../incidents/incident-text.ts'
 import { callApi, gapsIn, messageOf } from '../server/api.ts'
 import type { LabelSet } from '../text.ts'
@@ -12,7 +14,7 @@ import type { Mark } from './marks.ts'
 
 export type PageMarks = readonly (Mark & Readonly<{ labels: LabelSet }>)[]
 /** `gaps` are the server's warnings that data is missing. */
-export type FoundMarks = Readonly<{ marks: PageMarks; gaps: readonly string[] }>
+export type FoundMarks = Readonly<{ marks: PageMarks; posted: readonly Annotation[]; gaps: readonly string[] }>
 
 type Series = SeriesData['result']
 
@@ -46,7 +48,7 @@ export async function findMarks(
     state: ['firing', 'resolved'],
     limit: String(incidentsMax),
   }
-  const [startTimeSeries, versionSeries, alerts, incidentList] = await Promise.all([
+  const [startTimeSeries, versionSeries, alerts, incidentList, posted] = await Promise.all([
     // The newest start time of each target's process
     queryRange(
       `max by (${targetLabels.join()}) (${startTimeMetric} or max_over_time(${startTimeMetric}[${steps.step}s]))`,
@@ -59,6 +61,7 @@ export async function findMarks(
       ({ data }) => ({ incidents: data.incidents, warnings: [] }),
       (thrown: unknown) => ({ incidents: [], warnings: [messageOf(thrown)] }),
     ),
+    callApi<readonly Annotation[]>(annotationsApi, annotationsWithin({ startMs, endMs }), signal),
   ])
 
   const marks = [
@@ -67,6 +70,7 @@ export async function findMarks(
   ]
   return {
     marks: marks.filter(({ toMs }) => toMs >= startMs),
+    posted: posted.data,
     gaps: gapsIn([startTimeSeries, versionSeries, alerts, incidentList].flatMap(({ warnings }) => warnings)),
   }
 }

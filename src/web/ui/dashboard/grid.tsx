@@ -5,7 +5,11 @@
 import { ChevronDown, ChevronRight, LayoutDashboard } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { AnnotationData, DashboardData } from '../../../../protocols/http/dashboards/dashboards.ts'
+import {
+  splitTenantUid,
+  type AnnotationData,
+  type DashboardData,
+} from '../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../design/button.tsx'
 import { LaterEmpty } from './later.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
@@ -105,7 +109,11 @@ export function Panels(props: PanelsProps) {
     () => arranged(dashboard.panels, scope, { isEdited }),
     [dashboard, scope, isEdited],
   )
-  const { marks, gaps } = usePageMarks(shown, hasMarks)
+  const { marks, posted: allPosted, gaps } = usePageMarks(shown, hasMarks)
+  const posted = useMemo(() => {
+    const uids = ['', dashboard.uid, splitTenantUid(dashboard.uid).uid]
+    return allPosted.filter(({ dashboardUID }) => uids.includes(dashboardUID))
+  }, [allPosted, dashboard.uid])
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? defaultScrapeMs
   // These HTTP headers let the server attribute the cost of queries to the dashboard
   const headers = headersOfDashboard(dashboard)
@@ -122,6 +130,7 @@ export function Panels(props: PanelsProps) {
     pageWidthPx: widthPx,
     marks,
     annotations,
+    posted,
     time,
     isOffline,
     link,

@@ -43,7 +43,7 @@ export const Actions = ({ dashboard: { uid }, link, hasMarks, setMarks, enterKio
         close()
       }}
     >
-      {hasMarks ? 'Hide' : 'Show'} alerts and restarts
+      {hasMarks ? 'Hide' : 'Show'} alerts, restarts and deployments
     </MenuItem>
     <MenuItem
       icon={Download}

@@ -18,6 +18,7 @@ const stepMsMin = 15_000
 /** Marks are loaded again when the end of the range has moved by this part of a step, but at least by `stepMsMin`. */
 const reloadsPerStep = 20
 const cachedPanelsMax = 1000
+const noneFound: FoundMarks = { marks: [], posted: [], gaps: [] }
 
 /** `shown` is the page's time range. The result's `gaps` are the server's warnings that data is missing. */
 export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
@@ -37,7 +38,7 @@ export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
     (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)
   // The key null loads nothing
   const key = isOn && isDelayOver ? 'marks' : null
-  return useLoad(key, load, { tick }).answer ?? { marks: [], gaps: [] }
+  return useLoad(key, load, { tick }).answer ?? noneFound
 }
 
 const targetLabels = ['job', 'instance', 'namespace', 'cluster'] as const

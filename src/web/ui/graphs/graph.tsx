@@ -7,6 +7,7 @@ import { CommonLabels } from '../design/labels.tsx'
 import { fewRows, LongTable } from '../design/long-table.tsx'
 import { colorOf, colors, type LineStyle } from './line-colors.ts'
 import { Plot } from './plot.tsx'
+import { usePostedMarks } from './posted-annotations.ts'
 import { SeriesName } from './series-name.tsx'
 import styles from './graph-legend.module.css'
 
@@ -48,6 +49,8 @@ const spokenLinesMax = 5
 
 export function Graph(props: GraphProps) {
   const { lines, startMs, endMs, stepMs, axisStartMs = startMs, isStacked, lowest, zoom, unit } = props
+
+  const marks = usePostedMarks({ startMs: axisStartMs, endMs: endMs + stepMs })
 
   // The selection is a name, because the next result may have another series at the same index
   const [soloKey, setSoloKey] = useState<string | null>(null)
@@ -149,6 +152,7 @@ export function Graph(props: GraphProps) {
         named={hoveredLine}
         isStacked={isStacked}
         lowest={lowest}
+        marks={marks}
         zoom={zoom}
         lineStyles={lineStyles}
         unit={unit}

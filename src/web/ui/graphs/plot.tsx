@@ -20,6 +20,8 @@ import type { Columns } from './columns.ts'
 import { colorOf, type LineStyle } from './line-colors.ts'
 import { emphasize, lineWidth } from './line-width.ts'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
+import { drawMarks, type Mark } from '../dashboard/marks.ts'
+import { usePageColors } from '../dashboard/theme-colors.ts'
 import styles from './graph-plot.module.css'
 import type { Pointer } from './tooltip.tsx'
 import { useLater } from '../navigation/later.ts'
@@ -40,6 +42,7 @@ export type PlotProps = Readonly<{
   lowest?: number | null
   threshold?: number | null
   shades?: readonly Shade[]
+  marks?: readonly Mark[]
   zoom?: (startMs: number, endMs: number) => void
   lineStyles?: readonly LineStyle[]
   /**
@@ -71,6 +74,8 @@ const stepsByKey: Readonly<Record<string, number>> = {
   End: Infinity,
 }
 
+const noMarks: readonly Mark[] = []
+
 export function Plot({
   data,
   startMs,
@@ -81,6 +86,7 @@ export function Plot({
   lowest = null,
   threshold = null,
   shades,
+  marks = noMarks,
   zoom,
   lineStyles,
   pointed,
@@ -102,9 +108,11 @@ export function Plot({
   const [themeChanges, setThemeChanges] = useState(0)
   useEffect(() => onThemeChange(() => setThemeChanges((count) => count + 1)), [])
 
+  const colors = usePageColors()
+
   /** Gives the plot's hooks the current props, without a new plot at each rendering. */
-  const latest = useRef({ zoom, pointed, unit })
-  latest.current = { zoom, pointed, unit }
+  const latest = useRef({ zoom, pointed, unit, marks, colors })
+  latest.current = { zoom, pointed, unit, marks, colors }
   /** The pointer's position, which is restored when new data replaces the plot. */
   const lastCursor = useRef<Readonly<{ left: number; top: number }> | null>(null)
   /** The index of the time at the cursor. A ref, because several keys may be pressed before the next rendering. */
@@ -136,6 +144,7 @@ export function Plot({
     }
     const drawForeground = (self: uPlot): void => {
       self.ctx.globalCompositeOperation = 'source-over'
+      drawMarks(self, latest.current.marks, latest.current.colors)
       if (threshold !== null) drawThreshold(self, threshold, latest.current.unit, colorNamed('bad'))
     }
 
@@ -194,6 +203,10 @@ export function Plot({
   useEffect(() => {
     if (plotRef.current !== null) redrawAxes(plotRef.current)
   }, [unit])
+  useEffect(() => {
+    const rebuildsPaths = false
+    plotRef.current?.redraw(rebuildsPaths)
+  }, [marks])
 
   const [times] = data
   const lastIndex = times.length - 1
@@ -233,7 +246,7 @@ export function Plot({
         />
       )}
       {tooltipPointer !== null && Tooltip !== null && (
-        <Tooltip pointer={tooltipPointer} {...{ data, soloLine, names, lineStyles, unit }} />
+        <Tooltip pointer={tooltipPointer} {...{ data, soloLine, names, lineStyles, unit, marks }} />
       )}
     </div>
   )

@@ -1,5 +1,6 @@
 // The values of a graph at the time under the pointer, the largest first.
 import { useEffect, useState } from 'preact/hooks'
+import { eventsAt, type Mark } from '../dashboard/marks.ts'
 import { countText, timeText } from '../text.ts'
 import type { Columns } from './columns.ts'
 import { colorOf, type LineStyle } from './line-colors.ts'
@@ -24,11 +25,12 @@ type Props = Readonly<{
   names: readonly string[] | undefined
   lineStyles: readonly LineStyle[] | undefined
   unit: string
+  marks: readonly Mark[]
 }>
 
 const rowsMax = 10
 
-export function Tooltip({ pointer, data, soloLine, names, lineStyles, unit }: Props) {
+export function Tooltip({ pointer, data, soloLine, names, lineStyles, unit, marks }: Props) {
   // After a touch, the tooltip stays, and must follow its graph
   const [, redraw] = useState({})
   useEffect(() => {
@@ -51,7 +53,8 @@ export function Tooltip({ pointer, data, soloLine, names, lineStyles, unit }: Pr
   allRows.sort((a, b) => rank(a.line) - rank(b.line) || b.value - a.value)
 
   const isScrolledAway = point.y < 0 || point.y > innerHeight
-  if (allRows.length === 0 || isScrolledAway) return null
+  const events = eventsAt(marks, times, pointer.timeIndex)
+  if ((allRows.length === 0 && events.length === 0) || isScrolledAway) return null
 
   // The line under the pointer is always among the rows
   const rows = allRows.filter(({ line }, i) => i < rowsMax || line === pointer.line)
@@ -69,7 +72,7 @@ export function Tooltip({ pointer, data, soloLine, names, lineStyles, unit }: Pr
         value: format(value),
         isNearest: line === pointer.line,
       }))}
-      notes={allRows.length > rows.length ? [`${countText(allRows.length - rows.length)} more`] : []}
+      notes={[...(allRows.length > rows.length ? [`${countText(allRows.length - rows.length)} more`] : []), ...events]}
     />
   )
 }

@@ -7,6 +7,7 @@ import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { columnsOf } from '../graphs/columns.ts'
 import { Plot, type Shade } from '../graphs/plot.tsx'
+import { usePostedMarks } from '../graphs/posted-annotations.ts'
 import { useApi } from '../server/load.ts'
 import { durationText, seriesText, timeText, type LabelSet } from '../text.ts'
 import { incidentsApi, inSeconds, type Range } from './incident-text.ts'
@@ -58,6 +59,8 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: requ
   const incidentList = useApi<IncidentList>(incidentsApi, { parameters: filter, liveParameters: range })
   const incidents = incidentList.answer?.data.incidents
 
+  const marks = usePostedMarks({ startMs, endMs })
+
   const drawnSeries = useMemo(() => closestTo(labels, response?.data.result ?? []), [response, selector])
   const data = useMemo(() => {
     const lines = drawnSeries.map(({ values }) => values ?? [])
@@ -83,7 +86,7 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: requ
   return (
     <>
       <Plot
-        {...{ data, startMs, endMs, shades, zoom, unit, names }}
+        {...{ data, startMs, endMs, shades, marks, zoom, unit, names }}
         heightPx={240}
         threshold={comparison?.threshold ?? null}
         pointed={setPointedIndex}

@@ -1,13 +1,15 @@
-// Loads what else happened around an incident: events of targets, such as restarts, and other alerts.
+// Loads what else happened around an incident: events of targets, such as restarts, annotations, and other alerts.
 //
 // The subject is that incident. An event is related to it if it concerns the same machine or pod; if the alert names
 // neither, the same namespace or job.
+import type { Annotation } from '../../../../protocols/http/annotations.ts'
 import { isRemoval } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { minuteMs } from '../../../core/base/time/units.ts'
 import { escapedRegex } from '../alerts/matchers.ts'
+import { annotationsApi, annotationsWithin, annotationText } from '../graphs/posted-annotations.ts'
 import { callApi, gapsIn, type Parameters } from '../server/api.ts'
 import { nowMs } from '../server/clock.ts'
 import { useGaps, useLoad, type Loaded } from '../server/load.ts'
@@ -75,9 +77,10 @@ async function loadRange(subject: Subject, requestedRange: Range, signal: AbortS
     (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
 
   // The query only finds which targets had events. The events themselves come from their raw samples, below
-  const [changedTargets, list] = await Promise.all([
+  const [changedTargets, list, annotations] = await Promise.all([
     query(changedTargetsQuery(range)),
     request<IncidentList>(incidentsApi, { ...inSeconds(range), limit: String(alertsMax) }),
+    request<readonly Annotation[]>(annotationsApi, annotationsWithin(range)),
   ])
 
   // Reads the samples of the closest targets only: related ones first, then those of the same job
@@ -105,9 +108,24 @@ async function loadRange(subject: Subject, requestedRange: Range, signal: AbortS
   if (oldestListedMs > range.startMs)
     notes.push(`Other alerts are listed only from ${exactClock(oldestListedMs)}: there were too many.`)
 
-  const events = [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)]
+  const events = [
+    ...targetEvents(series, range),
+    ...annotationEvents(annotations, subject, range),
+    ...alertEvents(list.incidents, subject, range),
+  ]
   return { events, notes, gaps: gapsIn(warnings) }
 }
+
+/** An annotation has no labels that say what it concerns, so it counts as related. */
+const annotationEvents = (annotations: readonly Annotation[], { labels }: Subject, range: Range): NearbyEvent[] =>
+  annotations.map((annotation) => {
+    const event = { labels, level: 'off', kind: 'deployed' } as const
+    const text = annotationText(annotation)
+    const hasOnlyEnded = annotation.time < range.startMs && annotation.timeEnd <= range.endMs
+    return hasOnlyEnded
+      ? { ...event, atMs: annotation.timeEnd, text: `End of: ${text}` }
+      : { ...event, atMs: annotation.time, text }
+  })
 
 const verbs = { pending: 'became pending', fired: 'started firing', ended: 'was resolved' }
 

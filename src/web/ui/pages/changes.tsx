@@ -1,5 +1,6 @@
 // /changes?from=…&to=…&match=…: the series that behaved differently in a range than before it.
 import { useMemo } from 'preact/hooks'
+import { AnnotationList } from '../changes/annotation-list.tsx'
 import { ChangeList } from '../changes/change-list.tsx'
 import styles from '../changes/changes.module.css'
 import { Button } from '../design/button.tsx'
@@ -38,6 +39,7 @@ export default function ChangesPage() {
         />
         <Button type="submit">Compare</Button>
       </form>
+      <AnnotationList range={resolved} />
       <section class="box">
         <LoadBoundary>
           <ChangeList

@@ -84,10 +84,10 @@ export class Caller {
   }
 }
 
+const includedRights: Partial<Record<Right, Right>> = { write: 'ingest', edit: 'annotate' }
+
 const givesRight = (grant: Grant, right: Right): boolean =>
-  grant.rights.some(
-    (granted) => granted === right || granted === 'admin' || (granted === 'write' && right === 'ingest'),
-  )
+  grant.rights.some((granted) => granted === right || granted === 'admin' || includedRights[granted] === right)
 
 /**
  * The names by which grants can refer to these groups. Keycloak sends paths: `/shop` is also `shop`, but `/bank/shop`

@@ -22,5 +22,5 @@ export const isForSenders = (right: Route['right']): right is 'ingest' | 'write'
 export function isAudited({ right, readsOnly }: Route, method: string): boolean {
   if (isForSenders(right)) return method === 'DELETE'
   const isChange = isUnsafeMethod(method) && readsOnly !== true
-  return isChange && ['silence', 'edit', 'configure', 'admin'].includes(right)
+  return isChange && ['silence', 'annotate', 'edit', 'configure', 'admin'].includes(right)
 }

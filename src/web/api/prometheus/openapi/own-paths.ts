@@ -4,6 +4,7 @@
 import { integer, record, ref, text, type Schema } from '../openapi-schemas.ts'
 import { addedTargets } from './added-targets-topic.ts'
 import { alertmanager, blindSpots, incidents } from './alerting-topics.ts'
+import { annotations } from './annotations-topic.ts'
 import { dashboards, savedRules } from './document-topics.ts'
 import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
 import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
@@ -25,6 +26,7 @@ export const ownTopics: readonly ApiTopic[] = [
   alertmanager,
   savedRules,
   dashboards,
+  annotations,
   trial,
 ]
 

@@ -13,7 +13,7 @@ import { Exemplars, type ExemplarPlot } from './exemplars.tsx'
 import { TooltipCard } from './later-tooltip.ts'
 import { isLegendBeside, Legend, useSoloLine } from './legend.tsx'
 import { linesOf, noLine, scalesOfLines, type Line, type Lines } from './lines.ts'
-import { drawMarks, type Mark } from '../marks.ts'
+import { drawMarks, eventsAt, type Mark } from '../marks.ts'
 import styles from './panel-plot.module.css'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
@@ -166,16 +166,6 @@ const exemplarPlotFor = (plot: uPlot, lines: readonly Line[]): ExemplarPlot => (
 })
 
 const tooltipRowsMax = 12
-const tooltipEventsMax = 5
-
-/** The texts of events near this time: within a hundredth of the range. */
-function eventsAt(marks: readonly Mark[], times: readonly number[], timeIndex: number): readonly string[] {
-  // `times` are in seconds: × 1000 for ms, ÷ 100 for the hundredth
-  const aroundMs = Math.max(1, ((times.at(-1) ?? 0) - times[0]!) * 10)
-  const timeMs = times[timeIndex]! * 1000
-  const nearbyMarks = marks.filter(({ fromMs, toMs }) => fromMs - aroundMs <= timeMs && timeMs <= toMs + aroundMs)
-  return [...new Set(nearbyMarks.map(({ text }) => text))].slice(0, tooltipEventsMax)
-}
 
 /** Shows the values at the time under the pointer, the largest first, and emphasizes the nearest line. */
 function ValuesTooltip({

@@ -6,6 +6,7 @@
 import { Bell, CircleSlash, EllipsisVertical, History, Info, Minimize2, type IconNode } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
+import type { Annotation } from '../../../../../protocols/http/annotations.ts'
 import { classes } from '../../design/classes.ts'
 import { Dropdown } from '../../design/popover.tsx'
 import { State } from '../../design/state.tsx'
@@ -47,6 +48,8 @@ type Props = Readonly<{
   marks: PageMarks
   /** The events that the dashboard's own annotations have found. */
   annotations: readonly AnnotationMarks[]
+  /** The annotations on the server that this dashboard shows. */
+  posted: readonly Annotation[]
   /** The time range as the user chose it, for links: `from=…&to=…`. */
   time: string
   /**
@@ -124,7 +127,7 @@ export function Panel(props: Props) {
   const answer = hasNoQueries(panel.kind) ? emptyAnswer : loaded.answer
   // The page's marks for the targets that this panel queries. If they are too many, only their `count` is shown
   const pageMarks = marksFor(marks, answer?.requests ?? [], panel.kind)
-  const allMarks = useMarksOfPanel(annotations, panel.id, pageMarks.marks)
+  const allMarks = useMarksOfPanel(annotations, props.posted, panel.id, pageMarks.marks)
 
   const missingDataWarnings = answer?.gaps ?? []
   const hasHeaderButtons = isAlone || Boolean(props.tools) || missingDataWarnings.length > 0
