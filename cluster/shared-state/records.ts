@@ -31,6 +31,8 @@ export type RecordKind<R> = Readonly<{
   expiresMs: (record: R) => number
   /** Beyond this number, the records that expire first are forgotten. Default: no limit. */
   countMax?: number
+  /** For a limit that is no plain count: gets all records in the order of their expiry, and returns those to forget. */
+  surplusOf?: (byExpiry: readonly R[]) => readonly R[]
 }>
 
 export type RecordsDependencies = Readonly<{
@@ -52,6 +54,7 @@ export class SharedRecords<R extends object> implements SharedState {
   readonly #deps: RecordsDependencies
   /** Expired records stay until the next change. */
   readonly #records = new Map<string, R>()
+  readonly #listeners = new Set<() => void>()
   /** Set while the file lacks records, because a write has failed. */
   #retry: Timer | null = null
 
@@ -86,6 +89,12 @@ export class SharedRecords<R extends object> implements SharedState {
 
   values(): MapIterator<R> {
     return this.#records.values()
+  }
+
+  /** Calls the listener after each change, also from another node. Returns a function that unsubscribes. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
   }
 
   /**
@@ -129,15 +138,21 @@ export class SharedRecords<R extends object> implements SharedState {
       this.#records.set(idOf(record), record)
       adopted.push(record)
     }
-    if (adopted.length > 0) this.#forgetOld(nowMs)
+    if (adopted.length === 0) return adopted
+
+    this.#forgetOld(nowMs)
+    for (const listener of this.#listeners) listener()
     return adopted
   }
 
   #forgetOld(nowMs: number): void {
-    const { expiresMs, countMax = Infinity } = this.#kind
+    const { idOf, expiresMs, countMax = Infinity, surplusOf } = this.#kind
     const byExpiry = [...this.#records].sort(([, a], [, b]) => expiresMs(a) - expiresMs(b))
     for (const [id, record] of byExpiry)
       if (expiresMs(record) < nowMs || this.#records.size > countMax) this.#records.delete(id)
+
+    const remaining = byExpiry.filter(([id]) => this.#records.has(id)).map(([, record]) => record)
+    for (const record of surplusOf?.(remaining) ?? []) this.#records.delete(idOf(record))
   }
 
   #save(): void {

@@ -68,7 +68,7 @@ export type MaintenanceList = Readonly<{ windows: readonly ListedMaintenance[] }
 
 /** The annotations of a silence or schedule. Any client that can set annotations can mark one. */
 export const maintenanceAnnotations = {
-  /** `true` or `false`. Without it, only scheduled silences are maintenance. */
+  /** `true` or `false`. Without it, only scheduled and public silences are maintenance. */
   isMaintenance: 'promhive_maintenance',
   /** Unless it is empty, the status page shows the window with this text. */
   publicText: 'promhive_public_text',
@@ -82,10 +82,22 @@ export function isMaintenance(silence: Readonly<{ id: string; comment: string; a
   if (acknowledgementMarkOf({ comment, annotations }) !== null) return false
 
   const mark = annotations?.[maintenanceAnnotations.isMaintenance]
-  return mark === undefined ? isScheduleId(id) || parseOccurrenceId(id) !== null : mark === 'true'
+  if (mark !== undefined) return mark === 'true'
+  return isScheduleId(id) || parseOccurrenceId(id) !== null || publicTextOf(silence) !== null
 }
 
 /** Null if the silence or schedule is not public. It counts only if `isMaintenance`. */
 export function publicTextOf({ annotations }: Readonly<{ annotations?: Annotations }>): string | null {
   return annotations?.[maintenanceAnnotations.publicText]?.trim() || null
+}
+
+/** The annotations with these marks in place of earlier ones. Only maintenance keeps a `publicText`. */
+export function withMaintenanceMark(annotations: Annotations, isMarked: boolean, publicText: string): Annotations {
+  const { [maintenanceAnnotations.publicText]: _earlierText, ...others } = annotations
+  const isPublic = isMarked && publicText.trim() !== ''
+  return {
+    ...others,
+    [maintenanceAnnotations.isMaintenance]: String(isMarked),
+    ...(isPublic && { [maintenanceAnnotations.publicText]: publicText.trim() }),
+  }
 }

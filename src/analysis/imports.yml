@@ -1,5 +1,6 @@
 # What each part may import besides itself. The longest matching path counts; test/tidy/imports.test.ts checks it.
 incidents: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]
+availability/maintenance: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]
 backtest:
   [
     src/core,

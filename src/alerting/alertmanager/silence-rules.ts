@@ -4,6 +4,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { compileRegex, regexProblem } from '../../core/model/regex.ts'
+import { maintenanceMarkProblem } from './maintenance-marks.ts'
 import { silenceState, type Silence, type SilenceDraft } from './shared-state.ts'
 
 /** @throws PromhiveError BAD_REQUEST */
@@ -20,6 +21,8 @@ export function checkDraft(draft: SilenceDraft, startsAtMs: number, isLabelName:
     })
     if (set.every(matchesEmpty)) refuse(`matcher set ${setIndex}: at least one matcher must not match the empty string`)
   })
+  const markProblem = maintenanceMarkProblem(draft.annotations)
+  if (markProblem !== null) refuse(markProblem)
   if (!Number.isFinite(startsAtMs)) refuse('invalid zero start timestamp')
   if (!Number.isFinite(draft.endsAtMs)) refuse('invalid zero end timestamp')
   if (draft.endsAtMs < startsAtMs) refuse('end time must not be before start time')

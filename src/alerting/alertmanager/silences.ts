@@ -27,6 +27,7 @@ import type { Numbers } from '../../core/base/metrics.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { randomId, type Random } from '../../core/ports/random.ts'
 import { Maintenance } from './maintenance.ts'
+import { withMarksOf } from './maintenance-marks.ts'
 import { acknowledgementOf, annotationsToStore, withMarkOf } from './muting/acknowledgements.ts'
 import { corrected } from './schedules/occurrences.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences, type SilenceState } from './shared-state.ts'
@@ -254,7 +255,10 @@ export class SilenceStore implements Silences, GossipedState {
     const before = draft.id === '' ? null : this.get(draft.id)
     if (draft.id !== '' && before === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id: draft.id })
 
-    if (before !== null && mayChangeInPlace(before, draft, startsAtMs, nowMs)) {
+    const isInPlace = before !== null && mayChangeInPlace(before, draft, startsAtMs, nowMs)
+    if (before !== null) draft.annotations = withMarksOf(before, draft.annotations, { getsNewId: !isInPlace })
+
+    if (isInPlace) {
       const { mesh } = this.#versions.get(draft.id)!
       // the API has only milliseconds: if these are unchanged, the start keeps its nanoseconds
       const startsAtNs = nsToMs(mesh.startsAtNs) === startsAtMs ? mesh.startsAtNs : msToNs(startsAtMs)

@@ -23,6 +23,7 @@ import { explain } from './explain.ts'
 import { formats, printerOf } from './format.ts'
 import type { Format } from './format.ts'
 import { queryIncidents, showIncident, summarizeIncidents, type IncidentFlags } from './incidents.ts'
+import { withMaintenanceOptions } from './maintenance-flags.ts'
 import { testReceiver } from './receiver-test.ts'
 import { showRoutes, testRoutes } from './routes.ts'
 import {
@@ -280,6 +281,7 @@ function silenceCommands(silence: Command, addCommand: AddCommand): void {
     )
     .option('--first-day <day>', 'first day of the schedule: 2006-01-02', notGiven)
     .option('--last-day <day>', 'last day on which a window of the schedule starts', notGiven)
+  withMaintenanceOptions(add)
 
   scheduleCommands(
     addGroup(silence, 'schedule', 'Lists, skips or ends the schedules of `silence add --schedule`.'),
@@ -324,6 +326,7 @@ function silenceCommands(silence: Command, addCommand: AddCommand): void {
     .option('-q, --quiet', 'print only ids', false)
     .option('-d, --duration <duration>', 'duration, from the start of each silence', notGiven)
     .option('-c, --comment <text>', 'reason for the silence', notGiven)
+  withMaintenanceOptions(update)
 }
 
 function scheduleCommands(schedule: Command, addCommand: AddCommand): void {

@@ -18,9 +18,9 @@ import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { readTime } from './alerts.ts'
 import { Refusal } from './client.ts'
 import { table, toLabelMatcher } from './format.ts'
-import { parseMatchers, parsePairs } from './matchers.ts'
+import { parseMatchers } from './matchers.ts'
 import type { Session } from './session.ts'
-import { printWarnings, toApiMatcher, type SilenceToAdd } from './silences.ts'
+import { annotationsToAdd, printWarnings, toApiMatcher, type SilenceToAdd } from './silences.ts'
 
 /** A flag that is not given is ''. */
 export type ScheduleFlags = Readonly<{ schedule: string; timezone: string; firstDay: string; lastDay: string }>
@@ -60,7 +60,7 @@ export async function addSchedule(
     ...(flags.lastDay !== '' && { lastDay: flags.lastDay }),
     createdBy: flags.author,
     comment: flags.comment,
-    ...(flags.annotation.length > 0 && { annotations: parsePairs(flags.annotation, session.mode, 'annotations') }),
+    ...annotationsToAdd(flags, session),
   }
   const added = await explainIfUnsupported(session.client().post<ScheduleResponse>(`/${schedulesPath}`, request))
   session.io.write(`${added.id}\n`)

@@ -8,6 +8,7 @@ import { momentOf, parseMoment, printMoment } from '../../core/model/moment.ts'
 import { readTime } from './alerts.ts'
 import { Refusal } from './client.ts'
 import type { Client, Matcher, Silence, SilenceToPost } from './client.ts'
+import { annotationsMember, type MaintenanceFlags } from './maintenance-flags.ts'
 import { filterParameters, parseMatchers, parsePairs } from './matchers.ts'
 import type { Session } from './session.ts'
 
@@ -61,15 +62,16 @@ function endOf(start: string, duration: string): string {
   return printRfc3339(msOf(start) + ms)
 }
 
-export type SilenceToAdd = Readonly<{
-  author: string
-  requireComment: boolean
-  duration: string
-  start: string
-  end: string
-  comment: string
-  annotation: readonly string[]
-}>
+export type SilenceToAdd = MaintenanceFlags &
+  Readonly<{
+    author: string
+    requireComment: boolean
+    duration: string
+    start: string
+    end: string
+    comment: string
+    annotation: readonly string[]
+  }>
 
 export async function addSilence(words: readonly string[], flags: SilenceToAdd, session: Session): Promise<void> {
   const matchers = parseMatchers(words, session.mode)
@@ -85,10 +87,15 @@ export async function addSilence(words: readonly string[], flags: SilenceToAdd, 
     endsAt,
     createdBy: flags.author,
     comment: flags.comment,
-    ...(flags.annotation.length > 0 && { annotations: parsePairs(flags.annotation, session.mode, 'annotations') }),
+    ...annotationsToAdd(flags, session),
   }
   const id = await post(session.client(), silence)
   session.io.write(`${id}\n`)
+}
+
+export function annotationsToAdd(flags: SilenceToAdd, { mode }: Session): ReturnType<typeof annotationsMember> {
+  const given = flags.annotation.length > 0 ? parsePairs(flags.annotation, mode, 'annotations') : undefined
+  return annotationsMember(given, flags)
 }
 
 /** Returns the id of the silence. */
@@ -97,7 +104,8 @@ async function post(client: Client, silence: SilenceToPost): Promise<string> {
 }
 
 /** A text flag that is not given is '', and leaves that part of the silence unchanged. */
-export type SilenceChange = Readonly<{ quiet: boolean; duration: string; start: string; end: string; comment: string }>
+export type SilenceChange = MaintenanceFlags &
+  Readonly<{ quiet: boolean; duration: string; start: string; end: string; comment: string }>
 
 export async function updateSilences(ids: readonly string[], flags: SilenceChange, session: Session): Promise<void> {
   if (ids.length === 0) refuse('no silence IDs specified')
@@ -111,7 +119,13 @@ export async function updateSilences(ids: readonly string[], flags: SilenceChang
     else if (flags.duration !== '') endsAt = endOf(startsAt, flags.duration)
     if (msOf(startsAt) > msOf(endsAt)) refuse('silence cannot start after it ends')
 
-    const silence = { ...stored, startsAt, endsAt, ...(flags.comment !== '' && { comment: flags.comment }) }
+    const silence = {
+      ...stored,
+      startsAt,
+      endsAt,
+      ...(flags.comment !== '' && { comment: flags.comment }),
+      ...annotationsMember(stored.annotations, flags),
+    }
     changed.push({ ...silence, id: await post(client, toPost(silence)) })
   }
   printSilences(changed, flags.quiet, session)

@@ -34,6 +34,7 @@ import type { TargetLookup } from '../../core/model/targets/lookup.ts'
 import { changedTargets } from '../targets/changed-targets.ts'
 import type { TargetEditingDependencies } from '../targets/api-editor.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
+import { maintenanceBackend, type MaintenanceDependencies } from '../maintenance/backend.ts'
 import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
@@ -43,6 +44,7 @@ export type BackendDependencies = ReadDependencies &
   BacktestDependencies &
   RulerDependencies &
   IncidentDependencies &
+  MaintenanceDependencies &
   QueryCostsDependencies &
   TargetEditingDependencies &
   ApiBackend['life'] &
@@ -119,6 +121,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     backtests: backtestBackend(deps),
     diagnose: (request, signal) => diagnoseQuery(deps, request, signal),
     incidents: incidentsBackend(deps, series),
+    maintenance: maintenanceBackend(deps, series),
     blindSpots: {
       list: (scope) => deps.blindSpots().list(scope),
       dismiss: (id, scope) => deps.blindSpots().dismiss(id, scope),

@@ -93,8 +93,8 @@ export type RolePorts = Readonly<{
   withPast?: ((local: Queryable) => Queryable) | undefined
   /** The label whose values are the tenants; default: there are none. */
   scopeLabel?: () => string
-  /** The sessions that users have ended, which a hive replicates. Absent without an access file. */
-  signOuts?: SharedState | undefined
+  /** The shared state that exists before the roles do, such as the sessions that users have ended. */
+  sharedStates?: readonly SharedState[]
   resolver: Resolver
   sockets: Sockets
   keys: Keys

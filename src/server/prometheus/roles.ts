@@ -79,6 +79,7 @@ export class Roles {
   readonly blindSpots: BlindSpots
   /** Null in an agent, which cannot read its samples. */
   readonly blindSpotChecks: BlindSpotChecks | null
+  readonly registry: Pick<StateRegistry, 'isMember'>
   readonly cron: CronStore
   readonly annotations: AnnotationStore
   readonly #scrapes: ScrapeManager
@@ -137,6 +138,7 @@ export class Roles {
     this.blindSpots = new BlindSpots(context)
     const { records } = this.blindSpots.store
     const registry = new StateRegistry(hive?.gossip ?? null, clock)
+    this.registry = registry
     this.cron = new CronStore({
       clock,
       disk,
@@ -168,7 +170,7 @@ export class Roles {
     registry.register(this.cron)
     registry.register(this.annotations.records)
     registry.register(this.#pauses.orders)
-    if (ports.signOuts !== undefined) registry.register(ports.signOuts)
+    for (const state of ports.sharedStates ?? []) registry.register(state)
 
     // `slots` gives the time of each rule's last recorded evaluation, by which the record of incidents finds rules
     // that no longer run

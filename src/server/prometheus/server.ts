@@ -14,6 +14,8 @@
 //   managed     a hive that runs its own NATS servers, instead of using external ones
 import { hostname } from 'node:os'
 import { expireTargetOwners } from '../../../actors/membership/work/target-owners.ts'
+import { ownOutageRules } from '../../analysis/availability/maintenance/outage-rules.ts'
+import { SilenceRecorder } from '../../analysis/availability/maintenance/silence-recorder.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -117,6 +119,8 @@ export class Server {
   #api: PrometheusApi | null = null
   /** Null without --storage.retention.file. */
   #retentionNotices: RetentionNotices | null = null
+  /** Records marked silences as maintenance windows; null without an embedded Alertmanager. */
+  #silenceRecorder: SilenceRecorder | null = null
   #deletedSeries: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
   /** Warnings about mistakes in the setup of a hive; null outside a hive. */
@@ -249,6 +253,7 @@ export class Server {
     }
 
     roles.start()
+    this.#recordMaintenance()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
     this.#serveSubjects()
@@ -266,6 +271,18 @@ export class Server {
     this.#logReady(storage)
     this.#startHousekeeping(this.#opened)
     this.#retentionNotices?.update()
+  }
+
+  #recordMaintenance(): void {
+    const silences = this.#deps.alertmanager?.running()?.silences
+    if (silences === undefined) return
+
+    const labelling = () => {
+      const { config, groups } = this.#configuration.effective
+      return { externalLabels: config.global.externalLabels, outageRules: ownOutageRules(groups) }
+    }
+    const { clock, maintenance } = this.#shared
+    this.#silenceRecorder = new SilenceRecorder({ silences, records: maintenance.records, labelling, clock })
   }
 
   /** Starts the periodic checks of saved documents, of an unfinished migration and of access control. */
@@ -423,6 +440,7 @@ export class Server {
     this.#dashboardMaps?.stop()
     this.#shared.documents.stop()
 
+    this.#silenceRecorder?.close()
     await this.#opened?.roles.stop()
     await alertmanager?.stop()
     await this.#shared.incidents.close()
@@ -614,6 +632,8 @@ export class Server {
       dashboardMaps: () => this.#dashboardMaps,
       documents: this.#shared.documents,
       incidents: this.#shared.incidents,
+      maintenance: this.#shared.maintenance,
+      sharesState: () => requireOpened(this.#opened).roles.registry.isMember,
       logger: this.#logger,
       lastConfigMs: () => configuration.appliedMs,
       reloadSucceeded: () => configuration.isReloaded,

@@ -1,5 +1,7 @@
 // What a server is given, and the parts that it creates before its storage is open. All later parts build on these.
 import { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
+import { sharedRecordsFolder } from '../../../../protocols/http/backup-responses.ts'
+import { MaintenanceStore } from '../../../analysis/availability/maintenance/store.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { MetricsRegistry } from '../../../core/base/metrics.ts'
 import type { OpenAccess } from '../../access.ts'
@@ -78,6 +80,8 @@ export type SharedParts = Readonly<{
   documents: SavedDocuments
   /** The history of alerts. */
   incidents: Incidents
+  /** The times in which downtime counts as maintenance. */
+  maintenance: MaintenanceStore
   tracing: Tracing
   /** The notices in the web application, not the notifications of alerts. */
   notifications: Notifications
@@ -105,6 +109,9 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
   const incidentGossip = deps.member?.storage.incidentGossip ?? null
   const incidents = new Incidents(settings, { ...ports, logger, hive: incidentGossip, scopeLabel })
   if (!settings.isAgent) metrics.collect(() => incidents.metrics())
+
+  const sharedFolder = `${settings.dataDirectory}/${sharedRecordsFolder}`
+  const maintenance = new MaintenanceStore({ disk, clock, logger, path: `${sharedFolder}/maintenance.json` })
 
   const tracing = openTracing('prometheus', buildInfo.version, { clock, random, http, metrics, logger })
   const notifications = new Notifications(
@@ -137,6 +144,7 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
     pairs,
     documents,
     incidents,
+    maintenance,
     tracing,
     notifications,
     teamRules,

@@ -93,7 +93,7 @@ export function createRoles(context: StorageContext, history: ServerHistory | nu
     watcher: nodeWatcher(),
     environment: process.env,
     scopeLabel: context.scopeLabel,
-    signOuts: context.access?.signOuts.records,
+    sharedStates: [context.maintenance.records, ...(context.access === null ? [] : [context.access.signOuts.records])],
     hostname: hostname(),
     metrics,
     logger,

@@ -70,9 +70,14 @@ export function scopedSchedules(schedules: Schedules, scope: Scope): Schedules {
   }
 }
 
-/** Throws FORBIDDEN unless the matchers can only match alerts within the scope. */
+/** Whether the matchers can only match alerts within the scope. */
+export function isWithinScope(set: MatcherSet, scope: Scope): boolean {
+  return scope.matchers.every((scopeMatcher) => implies(set, scopeMatcher))
+}
+
+/** Throws FORBIDDEN unless `isWithinScope`. */
 function requireWithinScope(set: MatcherSet, scope: Scope): void {
-  if (scope.matchers.every((scopeMatcher) => implies(set, scopeMatcher))) return
+  if (isWithinScope(set, scope)) return
   throw new PromhiveError(
     'FORBIDDEN',
     `this silence also covers other tenants, and this request may only silence ${scope.text}`,
@@ -91,7 +96,7 @@ function narrowToScope(set: MatcherSet, scope: Scope): MatcherSet {
 }
 
 /** The matchers without the names of other tenants; null if they name no tenant of the scope. */
-function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
+export function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
   let part = set
   for (const scopeMatcher of scope.matchers) {
     // The tenants that both the set and the scope allow

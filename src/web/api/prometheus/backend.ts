@@ -30,6 +30,7 @@ import type { StorageBackend } from './usage/storage-routes.ts'
 import type { AnnotationsBackend } from './annotations/routes.ts'
 import type { CronBackend } from './writes/cron-route.ts'
 import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
+import type { MaintenanceBackend } from './availability/maintenance-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
 import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
@@ -58,6 +59,8 @@ export interface ApiBackend {
   readonly diagnose: DiagnosisBackend
   /** The record of alerts, each from pending to resolved. */
   readonly incidents: IncidentsBackend
+  /** The times in which downtime counts as maintenance. */
+  readonly maintenance: MaintenanceBackend
   /** What the server should watch and does not, and notifications that it cannot deliver. */
   readonly blindSpots: BlindSpotsBackend
   readonly cron: CronBackend

@@ -18,6 +18,7 @@ import { Sure } from '../../parts/sure.tsx'
 import { may } from '../../server/caller.ts'
 import { sendChange } from '../../server/changes.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import { maintenanceNote } from './maintenance-inputs.tsx'
 import { cronText, windowText } from './recurrence.ts'
 import { Warnings } from './schedule-warnings.tsx'
 import styles from './silences.module.css'
@@ -81,7 +82,10 @@ function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; a
         <b>
           <Long text={comment} />
         </b>{' '}
-        <span class="quiet">by {createdBy}</span>
+        <span class="quiet">
+          by {createdBy}
+          {maintenanceNote(schedule)}
+        </span>
         <div>
           {cronText(cron) ?? <code>{cron}</code>} for {duration}{' '}
           <span class="quiet">

@@ -3,6 +3,7 @@
 // A schedule is a silence that repeats.
 import { Pencil, X } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { acknowledgementMarkOf } from '../../../../../protocols/http/acknowledgements.ts'
 import {
   schedulePath,
   schedulesPath,
@@ -25,6 +26,12 @@ import { remember, remembered } from '../../browser/remembered.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { chosenZone, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
 import { openMatcherOf } from './known-values.ts'
+import {
+  maintenanceFieldsOf,
+  MaintenanceInputs,
+  withMaintenanceFields,
+  type MaintenanceFields,
+} from './maintenance-inputs.tsx'
 import { MatcherAdvice } from './matcher-advice.tsx'
 import { pastNotifications } from './past-notifications.ts'
 import { Preview, RecurrenceInputs, usePreview } from './recurrence-inputs.tsx'
@@ -95,6 +102,8 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
     recurrenceFields: initial.fields,
     author: source?.createdBy ?? remembered('author') ?? '',
     why: source?.comment ?? comment,
+    // Null until the user changes it, so that it follows the choice of a schedule
+    maintenance: null as MaintenanceFields | null,
   })
   const { text, timeChanges, repeat, recurrenceFields, why } = fields
 
@@ -134,7 +143,13 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
       },
     })
 
-  const commonFields = { matchers, createdBy: author, comment: why, annotations: source?.annotations }
+  const givenAnnotations = source?.annotations ?? {}
+  const maintenance = fields.maintenance ?? maintenanceFieldsOf(stored?.id ?? '', givenAnnotations, !isOnce)
+  const annotations =
+    fields.maintenance === null ? source?.annotations : withMaintenanceFields(givenAnnotations, maintenance)
+  const isAcknowledgement = stored !== null && acknowledgementMarkOf(stored) !== null
+
+  const commonFields = { matchers, createdBy: author, comment: why, annotations }
   /** Returns the id for `done`. */
   const saveSilence = async (): Promise<string> => {
     // Calculated again, because the start may have passed since the last rendering
@@ -225,6 +240,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
           />
         </label>
       </div>
+      {!isAcknowledgement && <MaintenanceInputs fields={maintenance} set={(next) => change({ maintenance: next })} />}
       <Matches {...matches} />
       {criticalCount > 0 && (
         <Notice>

@@ -9,6 +9,7 @@ import { State } from '../../design/state.tsx'
 import { may } from '../../server/caller.ts'
 import { nowMs } from '../../server/clock.ts'
 import { agoText, clockText, countText, roughly, timeText } from '../../text.ts'
+import { maintenanceNote } from './maintenance-inputs.tsx'
 import type { Draft } from './silence-form.tsx'
 import styles from './silences.module.css'
 
@@ -54,6 +55,7 @@ export function SilenceRow({
         </b>{' '}
         <span class="quiet">
           {parseOccurrenceId(id) !== null && 'scheduled '}by {createdBy}
+          {maintenanceNote(silence)}
         </span>
         <div class={styles.matchers}>
           {matchers.map((matcher, i) => (
