@@ -10,6 +10,7 @@ COPY protocols protocols
 COPY cluster cluster
 COPY actors actors
 COPY src src
+COPY services services
 COPY scripts/build scripts/build
 # The manual, and the files that it links to
 COPY *.md ./
@@ -19,7 +20,7 @@ COPY charts charts
 COPY test test
 # Without the other sources, the program runs its build (src/cli/build-inputs.js)
 RUN node scripts/build/main.js && mkdir /program \
-  && cp -r --parents package.json LICENSE dist src/cli/*.js src/core/ports/node/*.js /program
+  && cp -r --parents package.json LICENSE dist services src/cli/*.js src/core/ports/node/*.js /program
 
 # Its program is linked statically, and so also runs on Debian
 FROM nats:2.15.4-alpine AS nats

@@ -286,9 +286,9 @@ export class RuleManager {
     })
   }
 
-  /** The groups for the API, sorted by file and name. */
+  /** The groups for the API, without the dormant ones, sorted by file and name. */
   groups(): readonly RuleGroupStatus[] {
-    const statuses = Array.from(this.#groups.values(), ({ state }) => this.#statusOf(state))
+    const statuses = [...this.#groups.values()].flatMap(({ state }) => (state.isDormant ? [] : this.#statusOf(state)))
     return statuses.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
   }
 

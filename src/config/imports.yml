@@ -18,7 +18,16 @@
     src/alerting/alertmanager,
   ]
 built-in-rules:
-  [src/core/base, src/core/model, src/core/schema, protocols/http, src/ingest/checks, src/alerting/rules, src/config]
+  [
+    src/core/base,
+    src/core/model,
+    src/core/schema,
+    src/core/ports/node/files/shipped-files.ts,
+    protocols/http,
+    src/ingest/checks,
+    src/alerting/rules,
+    src/config,
+  ]
 version-changes: [src/core/model, src/core/yaml, src/promql]
 retention: [src/core/base, src/core/model, src/core/yaml, src/core/schema, src/promql, src/alerting/rules]
 blind-spots: [src/core/model, src/core/schema, protocols/http, src/promql]

@@ -11,6 +11,8 @@ export const ruleAnnotations = {
   partialData: 'promhive_partial_data',
   /** A template that gives `true` while a target responds again, although the expression still has its alert. */
   responds: 'promhive_responds',
+  /** A query for targets. An alert of such a target that the rule's result lacks keeps its state. */
+  unknownWhile: 'promhive_unknown_while',
 } as const
 
 export const ruleAnnotationNames: ReadonlySet<string> = new Set(['promhive_for', ...Object.values(ruleAnnotations)])

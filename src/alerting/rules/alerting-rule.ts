@@ -7,8 +7,9 @@
 //                                                           inactive: kept and sent as resolved for 15 minutes
 //
 // A result can also leave an alert unknown: when samples cannot be read, when a result during a warm-up lacks it, when
-// it fires and its target is paused, or when its target was just changed (alert-continuity.ts). An unknown alert keeps
-// its state. It neither resolves nor comes closer to firing, and does not count against the limit.
+// it fires and its target is paused, when its target was just changed (alert-continuity.ts), or when its rule asks for
+// that while the target is down (unobserved-targets.ts). An unknown alert keeps its state. It neither resolves nor
+// comes closer to firing, and does not count against the limit.
 //
 // An alert is live while it is pending or firing.
 //
@@ -44,6 +45,7 @@ import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type A
 import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
 import { withTargetSeverities } from './target-changes.ts'
+import { unobservedAnnotation, unobservedText } from './unobserved-targets.ts'
 import type { QueryVector } from './querying.ts'
 import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
@@ -99,6 +101,8 @@ export type AlertEvaluation = TextEvaluation &
     intervalMs?: number
     /** If the result may lack an alert because its target is paused, the end of that pause; otherwise null. */
     targetPauseEndMs?: ((labels: Labels) => number | null) | undefined
+    /** Whether the result may lack an alert with these labels because its target is down. Default: no. */
+    isUnobserved?: ((labels: Labels) => boolean) | undefined
     /** Default: no target is ever changed. */
     continuity?: ContinuityContext | undefined
     /** The maximum number of alerts; 0 for no limit. */
@@ -200,7 +204,7 @@ export class AlertingRule {
       } else if (continuity?.isRemoved(alert) === true) {
         this.#endRemoved(key, alert, 'target', timeMs)
         continue
-      } else if (alert.state !== 'inactive' && isUnknownIfAbsent(alert)) {
+      } else if (alert.state !== 'inactive' && (isUnknownIfAbsent(alert) || this.#applyUnobserved(alert, evaluation))) {
         this.#postpone(alert, elapsedMs, timeMs)
         continue
       } else if (this.#applyTargetPause(alert, evaluation)) {
@@ -380,6 +384,18 @@ export class AlertingRule {
       this.changes++
     }
     return endMs !== null
+  }
+
+  /** Holds an absent alert while its target is down, and says so in an annotation. Returns whether it is held. */
+  #applyUnobserved(alert: Alert, { isUnobserved }: AlertEvaluation): boolean {
+    const isHeld = isUnobserved?.(presentLabelsOf(alert)) === true
+    const wasHeld = labelValue(alert.annotations, unobservedAnnotation) === unobservedText
+    if (isHeld !== wasHeld) {
+      alert.annotations = withLabel(alert.annotations, unobservedAnnotation, isHeld ? unobservedText : '')
+      alert.lastSentAtMs = null
+      this.changes++
+    }
+    return isHeld
   }
 
   /** Applies `keep_firing_for` to an alert that is absent. Returns whether it still fires. */

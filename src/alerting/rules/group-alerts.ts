@@ -23,6 +23,7 @@ import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
 import { reportsDownTargets } from './outages/outage-tracker.ts'
 import { TargetChanges } from './target-changes.ts'
+import { belongsToAny } from './unobserved-targets.ts'
 
 /** How long a range delays a resolution after a pause, at most. */
 const pausedRangeMsMax = hourMs
@@ -115,7 +116,9 @@ export class GroupAlerts {
         lacksOnlySenders ? vector.completeInstances : undefined,
         slotMs,
       )
-      const evaluation = { ...this.#alertEvaluation(rule, slotMs), isSureWhereSeen, completeInstances }
+      const canEndAlerts = vector.lacks === undefined || completeInstances !== undefined
+      const isUnobserved = canEndAlerts ? await this.#findUnobserved(rule, slotMs) : undefined
+      const evaluation = { ...this.#alertEvaluation(rule, slotMs), isSureWhereSeen, completeInstances, isUnobserved }
       await alerting.evaluate(this.#isStoppedHeartbeat(rule) ? emptyResult : vector, evaluation)
       this.#environment.updateOutages?.(alerting, slotMs)
     }
@@ -129,6 +132,15 @@ export class GroupAlerts {
     if (unsent.length > 0) this.save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()
+  }
+
+  /** Runs the query of unobserved-targets.ts, if the rule has one and has alerts. Rejects as queries do. */
+  async #findUnobserved({ alerting }: Rule, slotMs: number): Promise<AlertEvaluation['isUnobserved']> {
+    const expr = labelValue(alerting!.options.annotations, ruleAnnotations.unknownWhile)
+    if (expr === '' || alerting!.state() === 'inactive') return undefined
+
+    const { labels } = await this.#environment.query(expr, slotMs - this.#group.queryOffsetMs(), this.#group.signal)
+    return belongsToAny(labels, alerting!.labels)
   }
 
   /**

@@ -13,6 +13,7 @@ import { PromhiveError, messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Span } from '../../core/base/span.ts'
 import { finishSteps } from '../../core/base/steps.ts'
+import { Dormancy } from './dormancy.ts'
 import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -81,6 +82,7 @@ export class GroupState {
   readonly #warmUp: GroupWarmUp
   readonly #alerts: GroupAlerts
   readonly #logger: Logger
+  #dormancy: Dormancy
   /** Series of removed rules that still need their staleness markers. */
   #seriesToEnd: WrittenSeries[] = []
   /** How long the last evaluation took. */
@@ -112,6 +114,7 @@ export class GroupState {
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     this.#rules = rules
+    this.#dormancy = new Dormancy(options.needsMetric)
 
     this.#records = new GroupRecords(options, this.#rules, intervalMs, environment)
     this.#warmUp = new GroupWarmUp({ rules, intervalMs, queryOffsetMs: () => this.#queryOffsetMs() }, this.#environment)
@@ -150,6 +153,10 @@ export class GroupState {
     this.#records.load()
     // Recovers the alerts of an earlier program that wrote no records, such as Prometheus
     if (this.#alerts.olderSearch.isPending) await this.#alerts.olderSearch.run()
+    await this.#dormancy.check(slotMs, (expr) =>
+      this.#environment.query(expr, slotMs - this.#queryOffsetMs(), this.#abort.signal, this.#queryOrigin()),
+    )
+    if (this.isDormant) return this.#writeStale(slotMs)
     // A paused group runs no queries, and only keeps its alerts as they are
     const isPaused = (pausedUntilMs?.(this.options) ?? 0) > 0
     if (isPaused) return this.#alerts.keepWhilePaused(slotMs)
@@ -172,6 +179,11 @@ export class GroupState {
     metrics.groupLastEvaluation.labels(this.key).set(startMs / 1000)
     const ruleDurationSumMs = this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0)
     metrics.groupLastRuleDurationSum.labels(this.key).set(ruleDurationSumMs / 1000)
+  }
+
+  /** See dormancy.ts. A group stays awake until its last alert is forgotten. */
+  get isDormant(): boolean {
+    return this.#dormancy.isAbsent && this.alertingRules().every(({ active }) => active.size === 0)
   }
 
   /** Restores alerts from the records. Every evaluation does so too, because another node may have written one. */
@@ -494,6 +506,7 @@ export class GroupState {
     this.#lastEvaluationMs = previous.#lastEvaluationMs
     this.#newestSlotMs = previous.#newestSlotMs
     this.#clockLeadMs = previous.#clockLeadMs
+    if (this.options.needsMetric === previous.options.needsMetric) this.#dormancy = previous.#dormancy
     this.#alerts.olderSearch.isPending ||= previous.#alerts.olderSearch.isPending
 
     this.#records.load()

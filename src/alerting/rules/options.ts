@@ -76,6 +76,8 @@ export type RuleGroup = Readonly<{
   owner?: Labels
   /** Whether series limits apply to the results of its rules. A tenant could otherwise use rules to exceed them. */
   isLimited?: boolean
+  /** Only for the built-in group of a service: it is dormant while this metric does not exist (dormancy.ts). */
+  needsMetric?: string
   /** Only for a group of a PrometheusRule: its namespace in Kubernetes. */
   namespace?: string
   /** When that PrometheusRule was created. */

@@ -6,11 +6,12 @@ import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { wellKnownPorts } from '../../server/targets/exporters.ts'
 
 const portsToTry = 100
-/** The usual ports of exporters, and those of an Alertmanager (9093) and its cluster (9094). */
-const reservedPorts = [...wellKnownPorts, 9093, 9094]
+/** The usual ports of an Alertmanager and its cluster. */
+const alertmanagerPorts = [9093, 9094]
 
 /** A loopback address with the usual port. If another program, such as a Prometheus, has it, a later port is used. */
 export async function findFreeAddress(usualPort: number, takenAddresses: readonly string[] = []): Promise<string> {
+  const reservedPorts = [...wellKnownPorts(), ...alertmanagerPorts]
   for (let port = usualPort; port < usualPort + portsToTry; port++) {
     const isReserved = port !== usualPort && reservedPorts.includes(port)
     const isTaken = takenAddresses.some((address) => address.endsWith(`:${port}`))

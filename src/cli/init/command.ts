@@ -85,7 +85,7 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
     .addOption(
       new Option('--ports <numbers>', 'ports to look for exporters on, separated by commas')
         .argParser(readPorts)
-        .default(wellKnownPorts, 'the well-known ones'),
+        .default(wellKnownPorts(), 'the well-known ones'),
     )
     .option('--disk-threshold <percent>', 'how full a disk may be without an alert', readPercent, defaultDiskPercent)
     .addOption(

@@ -59,7 +59,9 @@ export function withGroups<T extends LoadedRules>(loaded: T, added: readonly Rul
     const host = groups[index]
     if (host === undefined) {
       groups.push(group)
-      newNames.push(group.name)
+      // A node of an older release lacks the groups of services. They can wait for its upgrade, whereas another
+      // checksum would keep the nodes from sharing any work
+      if (group.needsMetric === undefined) newNames.push(group.name)
     } else groups[index] = { ...host, rules: [...host.rules, ...group.rules] }
   }
   return { ...loaded, groups, sharedChecksum: checksumWithNames(loaded.sharedChecksum, newNames) }

@@ -113,17 +113,6 @@ export function machineRules({ diskPercent }: RuleSettings): BuiltInRule[] {
   ]
 }
 
-/** By the job of an exporter, the metric that is 0 while it cannot reach the program that it watches. */
-const upMetrics = {
-  postgres: 'pg_up',
-  mysql: 'mysql_up',
-  redis: 'redis_up',
-  mongodb: 'mongodb_up',
-  memcached: 'memcached_up',
-  nginx: 'nginx_up',
-  apache: 'apache_up',
-} as const
-
 /** A Pushgateway keeps the metrics of a job that has stopped, so only their age shows it. */
 const pushIsStale: BuiltInRule = {
   name: 'PushIsStale',
@@ -133,21 +122,6 @@ const pushIsStale: BuiltInRule = {
   summary: '{{ $labels.job }} has not pushed its metrics for more than a day',
   runbook: 'runbook-targets#a-push-is-stale',
   selectorCheck: 'false',
-}
-
-function serviceDown(job: string, upMetric: string, settings: RuleSettings): BuiltInRule {
-  const signal: Signal = { selector: upMetric, failure: 0 }
-  return {
-    name: `${job[0]!.toUpperCase()}${job.slice(1)}Down`,
-    group: 'services',
-    expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric, { hasOwnLabels: true }),
-    ...outageRule(signal, settings),
-    forMs: 2 * minuteMs,
-    summary: `The exporter at {{ $labels.instance }} cannot reach ${job}`,
-    runbook: 'runbook-targets#a-service-is-down',
-    // Exporters without a job get rules too, because `promhive add` may find them later
-    selectorCheck: settings.jobs.has(job) ? undefined : 'false',
-  }
 }
 
 export function serviceRules(settings: RuleSettings): BuiltInRule[] {
@@ -166,7 +140,6 @@ export function serviceRules(settings: RuleSettings): BuiltInRule[] {
         `{{ with $labels.${causeLabel} }} ({{ . }}){{ end }}`,
       runbook: 'runbook-targets#a-target-is-down',
     },
-    ...Object.entries(upMetrics).map(([job, upMetric]) => serviceDown(job, upMetric, settings)),
     ...(settings.jobs.has('pushgateway') ? [pushIsStale] : []),
   ]
 }

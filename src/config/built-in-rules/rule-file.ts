@@ -29,6 +29,7 @@ export function asGroups(rules: readonly BuiltInRule[]): RuleGroup[] {
       limit: 0,
       labels: [],
       rules: members.map(asRule),
+      ...(members[0]!.service !== undefined && { needsMetric: members[0]!.service.metric }),
     }),
   )
 }

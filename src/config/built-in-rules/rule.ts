@@ -1,5 +1,6 @@
 // The form of a built-in alerting rule, and the settings on which it may depend.
 import type { CheckKind } from '../../../protocols/http/checks.ts'
+import type { Service } from './service-files.ts'
 
 export type RuleSettings = Readonly<{
   /** How long a target or site may be down without an alert. */
@@ -39,7 +40,9 @@ export type BuiltInRule = Definition &
   Readonly<{
     /** Unique among the built-in rules. */
     name: string
-    group: 'machine' | 'services' | 'monitoring' | 'sites' | 'checks'
+    /** `machine`, `services`, `monitoring`, `sites`, `checks`, or the name of its service. */
+    group: string
+    service?: Service
     /** Makes it an alert for checks, which every server with a job of checks has. */
     checks?: Readonly<{
       /** The kinds of checks that must not exist without this alert. */

@@ -2,9 +2,11 @@
 //
 //   it has                          it gets
 //   built_in_rules.all              all of them
+//   built_in_rules.services         of the rules of services, only those of the listed ones
 //   a job of checks                 those for checks, restricted to checks
 //   a job for added targets         those that act only on a target's settings
 //   an unedited starter rule        the present version in its place, with the value that `init` chose
+//   one that only `init` wrote      the rules of services that no earlier release had
 import type { AlertingRuleOptions, RuleOptions } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { labelValue, withLabel } from '../../core/model/labels.ts'
@@ -21,6 +23,8 @@ import { builtInRules } from './table.ts'
 
 /** The server sends this alert without a rule. */
 const serverAlert = 'BlindSpot'
+
+const groupsOfInit: ReadonlySet<string> = new Set(['machine', 'services', 'monitoring'])
 
 export function withBuiltInRules<T extends LoadedRules>(loaded: T): T {
   const settings = ruleSettingsOf(loaded)
@@ -76,18 +80,34 @@ function onlyContinuing(rule: AlertingRuleOptions): AlertingRuleOptions {
 }
 
 function offeredRules({ config, groups }: LoadedRules, settings: RuleSettings): readonly BuiltInRule[] {
+  const { hasAll, services } = config.builtInRules
   const hasChecks = hasJobOfChecks(config)
   const hasAddedTargets = hasChecks || Object.values(targetDirectories).some((path) => readsFolder(config, path))
-  if (!config.builtInRules.hasAll && !hasAddedTargets) return []
+  const starterNames = new Set(
+    groups.flatMap(({ rules }) => rules.flatMap(({ name, origin }) => (origin === 'starter' ? name : []))),
+  )
+  if (!hasAll && !hasAddedTargets && services === null && starterNames.size === 0) return []
 
   const all = builtInRules(settings)
-  if (config.builtInRules.hasAll) return all
+  // `add` and `invite` wrote rules too, also after a migration, but only for checks and hives
+  const isFromInit = all.some(({ name, group }) => groupsOfInit.has(group) && starterNames.has(name))
+  const ofServices = all.filter(({ name, service }) => {
+    if (service === undefined) return false
+    return services?.includes(service.name) ?? (hasAll || (isFromInit && !wasStarter(name)))
+  })
 
+  const general = all.filter(({ service }) => service === undefined)
+  if (hasAll) return [...general, ...ofServices]
+  return [...(hasAddedTargets ? rulesForAddedTargets(general, hasChecks, starterNames) : []), ...ofServices]
+}
+
+function rulesForAddedTargets(
+  all: readonly BuiltInRule[],
+  hasChecks: boolean,
+  starterNames: ReadonlySet<string>,
+): BuiltInRule[] {
   // Release 0.11 wrote all rules for checks together. If one of them is there, the user has deleted the missing ones
-  const onlyForChecks = new Set(all.flatMap(({ name, group }) => (group === 'checks' ? name : [])))
-  const hadAllInFiles = groups.some(({ rules }) =>
-    rules.some(({ name, origin }) => origin === 'starter' && onlyForChecks.has(name)),
-  )
+  const hadAllInFiles = all.some(({ name, group }) => group === 'checks' && starterNames.has(name))
   return all.flatMap((rule) => {
     if (rule.checks === undefined && rule.group !== 'checks') return rule.needsTargetSetting ? rule : []
     return hasChecks && !(hadAllInFiles && wasStarter(rule.name)) ? restrictedToChecks(rule) : []

@@ -3,6 +3,7 @@ import { checkRules, siteRules } from './checks.ts'
 import { machineRules, serviceRules } from './machines.ts'
 import { monitoringRules } from './monitoring.ts'
 import type { BuiltInRule, RuleSettings } from './rule.ts'
+import { rulesOfServices } from './services.ts'
 
 export const builtInRules = (settings: RuleSettings): readonly BuiltInRule[] => [
   ...machineRules(settings),
@@ -10,4 +11,5 @@ export const builtInRules = (settings: RuleSettings): readonly BuiltInRule[] => 
   ...monitoringRules,
   ...siteRules(settings),
   ...checkRules(settings),
+  ...rulesOfServices(settings),
 ]

@@ -50,14 +50,14 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   const jobLookups = cachedJobLookups(clock)
 
   const loadLibrary = onFirstUse(async () => {
-    const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
+    const [{ DashboardLibrary: Library }, { builtInDashboards }] = await Promise.all([
       import('../../web/dashboards/library.ts'),
-      import('../../web/dashboards/own/all.ts'),
+      import('./built-in-dashboards.ts'),
     ])
     const sources = [tenantFiles(documents.store('dashboards')), saved.files, provisionedFiles, configMaps()]
     const library = new Library(
       sources.filter((source) => source !== null),
-      ownDashboards,
+      builtInDashboards(),
       jobLookups(deps),
       clock,
     )

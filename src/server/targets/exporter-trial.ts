@@ -19,7 +19,7 @@ export async function tryExporters(
   const isMachine = argument.kind === 'machine'
   const urls = isMachine
     ? Array.from(
-        new Set(request.ports ?? wellKnownPorts),
+        new Set(request.ports ?? wellKnownPorts()),
         (port) => new URL(`http://${argument.url.host}:${port}/metrics`),
       )
     : [argument.url]
@@ -35,7 +35,7 @@ export async function tryExporters(
     const failures = results.filter((result) => 'problem' in result)
     const { url, problem } = failures.find((failure) => Number(failure.url.port) === nodeExporterPort) ?? failures[0]!
     // The exporter may be added although it is down, so its job is guessed from the port
-    const usualExporter = knownExporters.find(({ port }) => port === Number(url.port))
+    const usualExporter = knownExporters().find(({ port }) => port === Number(url.port))
     const job = request.job ?? usualExporter?.job ?? `port-${portOf(url)}`
     const isNodeExporter = job === 'node' || usualExporter?.job === 'node'
     const checkAdvice = `To check only that it responds, add ${isMachine ? 'ping' : 'tcp'}://${addressOf(argument)}`

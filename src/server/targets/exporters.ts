@@ -1,4 +1,5 @@
 // Recognizes an exporter by its metrics, not by its port.
+import { services } from '../../config/built-in-rules/service-files.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import type { Http } from '../../core/ports/http.ts'
@@ -8,30 +9,30 @@ type KnownExporter = Readonly<{ job: string; port: number; prefix: string }>
 
 export const nodeExporterPort = 9100
 
-/** The first match counts, so exporters that pass on the metrics of others come first. */
-export const knownExporters: readonly KnownExporter[] = [
+/** The exporters that have no folder in services/. */
+const otherExporters: readonly KnownExporter[] = [
   { job: 'pushgateway', port: 9091, prefix: 'pushgateway_' },
-  { job: 'node', port: nodeExporterPort, prefix: 'node_' },
   { job: 'windows', port: 9182, prefix: 'windows_' },
-  { job: 'cadvisor', port: 8080, prefix: 'cadvisor_' },
   { job: 'docker', port: 9323, prefix: 'engine_daemon_' },
   { job: 'process', port: 9256, prefix: 'namedprocess_' },
   { job: 'smartctl', port: 9633, prefix: 'smartctl_' },
   { job: 'dcgm', port: 9400, prefix: 'DCGM_' },
-  { job: 'postgres', port: 9187, prefix: 'pg_' },
-  { job: 'mysql', port: 9104, prefix: 'mysql_' },
-  { job: 'redis', port: 9121, prefix: 'redis_' },
-  { job: 'mongodb', port: 9216, prefix: 'mongodb_' },
-  { job: 'memcached', port: 9150, prefix: 'memcached_' },
   { job: 'elasticsearch', port: 9114, prefix: 'elasticsearch_' },
   { job: 'rabbitmq', port: 15692, prefix: 'rabbitmq_' },
-  { job: 'nginx', port: 9113, prefix: 'nginx_' },
-  { job: 'apache', port: 9117, prefix: 'apache_' },
-  { job: 'haproxy', port: 8404, prefix: 'haproxy_' },
   { job: 'caddy', port: 2019, prefix: 'caddy_' },
 ]
 
-export const wellKnownPorts: readonly number[] = knownExporters.map(({ port }) => port)
+/** The exporters that can pass on the metrics of others. */
+const relayingJobs = ['pushgateway', 'node', 'windows']
+
+/** The first match counts, so the relaying exporters come first. */
+export function knownExporters(): KnownExporter[] {
+  const all = [...services().map(({ name, port, prefix }) => ({ job: name, port, prefix })), ...otherExporters]
+  const relaying = relayingJobs.flatMap((name) => all.filter(({ job }) => job === name))
+  return [...new Set([...relaying, ...all])]
+}
+
+export const wellKnownPorts = (): number[] => knownExporters().map(({ port }) => port)
 
 /** What an exporter's metrics show about it. */
 export type ExporterIdentity = Readonly<{
@@ -84,7 +85,7 @@ export async function identifyExporter(
     const text = `\n${new TextDecoder().decode(body)}`
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
 
-    const knownExporter = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
+    const knownExporter = knownExporters().find(({ prefix }) => text.includes(`\n${prefix}`))
     if (knownExporter !== undefined)
       return { job: knownExporter.job, disks: knownExporter.job === 'node' ? watchedDisks(text) : null }
     return isExposition(text)

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { withoutReplacedRules } from '../../../src/config/built-in-rules/adding.ts'
+import { withBuiltInRules } from '../../../src/config/built-in-rules/selection.ts'
 import { withSelfMonitoring } from '../../../src/server/hive/managed/self-monitoring.ts'
 import { checksJobYaml, machinesJobYaml } from '../../../src/server/targets/jobs.ts'
 import { configurationOf } from '../../../src/simulation/configuration.ts'
@@ -110,7 +111,7 @@ describe("a user's rule of the same name", () => {
 
 describe('a starter rule', () => {
   it('becomes the built-in rule in its own file, with the values that init chose', () => {
-    const { named, names } = load({}, [targetDown, diskAlmostFull])
+    const { named, names } = load({ built_in_rules: { services: [] } }, [targetDown, diskAlmostFull])
     const expr = printedExpr('TargetDown', { downAfterMs: 120_000, scrapeIntervalMs: 60_000 })
     expect(named('TargetDown')).toMatchObject([{ expr, forMs: 120_000, file: '/rules.yml', origin: 'starter' }])
     expect(named('DiskAlmostFull')[0].expr).toBe(
@@ -138,6 +139,36 @@ describe('a starter rule', () => {
   it('takes new rules into its group, so that a hive has the same groups on old and new nodes', () => {
     const { named } = load({ built_in_rules: { all: true } }, [checkCannotRun], 'checks')
     expect(named('PingFailed')).toMatchObject([{ file: '/rules.yml', origin: 'built-in' }])
+  })
+})
+
+describe('the rules of services', () => {
+  const ofServices = (...args: Parameters<typeof load>): string[] =>
+    load(...args).names.filter((name) => ['HaproxyBackendDown', 'NginxDown', 'RedisDown'].includes(name))
+
+  it('come with all rules', () => {
+    expect(ofServices({ built_in_rules: { all: true } })).toEqual(['HaproxyBackendDown', 'NginxDown', 'RedisDown'])
+  })
+
+  it('reach an installation of an earlier init, except those that its user has deleted', () => {
+    expect(ofServices({}, [targetDown])).toEqual(['HaproxyBackendDown'])
+  })
+
+  it('are off after a migration, also if add has written its jobs and rules', () => {
+    expect(ofServices({ scrape_configs: [{ job_name: 'haproxy' }, machinesJob, checksJob] }, [checkCannotRun])).toEqual(
+      [],
+    )
+  })
+
+  it('can be chosen', () => {
+    expect(load({ built_in_rules: { services: ['apache'] } }).names).toEqual(['ApacheDown'])
+    expect(ofServices({ built_in_rules: { all: true, services: ['nginx'] } })).toEqual(['NginxDown'])
+    expect(() => load({ built_in_rules: { services: ['postgresql'] } })).toThrow(/no service postgresql.*postgres,/)
+  })
+
+  it('leave the checksum as it is, so that a hive shares its work during an upgrade', () => {
+    const { loaded } = load({ built_in_rules: { services: ['nginx'] } })
+    expect(withBuiltInRules({ ...loaded, groups: [] }).sharedChecksum).toBe(loaded.sharedChecksum)
   })
 })
 

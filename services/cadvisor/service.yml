@@ -1,0 +1,4 @@
+title: Containers
+port: 8080
+prefix: cadvisor_
+metric: cadvisor_version_info

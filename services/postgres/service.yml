@@ -1,0 +1,5 @@
+title: PostgreSQL
+port: 9187
+prefix: pg_
+metric: pg_up
+up: pg_up
