@@ -66,7 +66,7 @@ function startWorld(rules: object[], { isHive = false, isSaved = false, route = 
     })
   world.network.serve('pager', ({ body }) => {
     for (const { status, labels, annotations } of JSON.parse(Buffer.from(body!).toString()).alerts)
-      messages.push(`${status} ${labels.instance}: ${annotations.summary}`)
+      messages.push(`${status} ${labels.instance}${labels.team ? ` of ${labels.team}` : ''}: ${annotations.summary}`)
     return { status: 200 }
   })
 
@@ -99,8 +99,9 @@ function startWorld(rules: object[], { isHive = false, isSaved = false, route = 
     pass: (seconds: number) => world.clock.advance(seconds * 1000),
     /** As `promhive add` does it. */
     rename(changes: Record<string, string>) {
-      const { instance, job = 'node', machine = '', [formerNamesLabel]: names = '[]' } = targets.h1
-      const formerNames = [...JSON.parse(names), { job, instance, machine, untilMs: Math.round(world.clock.nowMs()) }]
+      const { instance, job = 'node', machine = '', team = '', [formerNamesLabel]: names = '[]' } = targets.h1
+      const former = { job, instance, machine, ...('team' in changes && { team }) }
+      const formerNames = [...JSON.parse(names), { ...former, untilMs: Math.round(world.clock.nowMs()) }]
       targets.h1 = { ...targets.h1, ...changes, [formerNamesLabel]: JSON.stringify(formerNames) }
       setTombstone(instance, true)
       setTombstone(targets.h1.instance, false)
@@ -158,6 +159,7 @@ describe('a renamed target', { timeout: 120_000 }, () => {
     'another name': [(world) => world.rename({ instance: 'new' }), 'new'],
     'another job': [(world) => world.rename({ job: 'db' }), 'old'],
     'a machine': [(world) => world.rename({ machine: 'rack' }), 'old'],
+    'a team': [(world) => world.rename({ team: 'shop' }), 'old'],
     'two names in a row': [renameTwice('new'), 'new'],
     'its old name again': [renameTwice('old'), 'old'],
     'another name just before a crash': [
@@ -305,6 +307,55 @@ describe('a renamed target', { timeout: 120_000 }, () => {
     world.broken.delete('h1')
     await world.pass(60)
     expect(world.messages).toEqual([paged, paged, 'resolved old: new is down'])
+  })
+})
+
+describe('a target that gets another team', { timeout: 120_000 }, () => {
+  it.each([
+    ['ops', {}, false],
+    ['', {}, false],
+    ['ops', { instance: 'new' }, true],
+  ])('keeps its outage with the old team, and the next one is for "%s" (%j)', async (team, changes, isHive) => {
+    const world = startWorld([down], { isHive })
+    world.targets.h1.team = 'shop'
+    await world.pass(120)
+    world.rename({ team, ...changes })
+    await world.pass(120)
+    expect(world.messages.splice(0)).toEqual(['firing old of shop: old is down'])
+
+    world.broken.clear()
+    await world.pass(60)
+    world.broken.add('h1')
+    await world.pass(70)
+    const { instance } = world.targets.h1
+    expect(world.messages).toEqual([
+      `resolved old of shop: ${instance} is down`,
+      `firing ${instance}${team && ` of ${team}`}: ${instance} is down`,
+    ])
+  })
+
+  it('pages once for an outage that only the last old samples show at first', async () => {
+    const world = startWorld([{ ...down, expr: 'max_over_time(broken[1m]) == 1', for: '0s' }])
+    world.broken.clear()
+    world.targets.h1.team = 'shop'
+    await world.pass(120)
+    world.rename({ team: 'ops' })
+    // Discovery is late
+    world.targets.h1.team = 'shop'
+    world.broken.add('h1')
+    await world.pass(22)
+    world.targets.h1.team = 'ops'
+    await world.pass(180)
+    expect(world.messages).toEqual(['firing old of shop: old is down'])
+  })
+
+  it('keeps the alerts apart whose teams are set by their rule', async () => {
+    const forTeam = (team: string) => `label_replace(broken == 1, "team", "${team}", "", "")`
+    const world = startWorld([{ ...down, expr: `${forTeam('db')} or ${forTeam('web')} and on () up{team="ops"}` }])
+    await world.pass(120)
+    world.rename({ team: 'ops' })
+    await world.pass(120)
+    expect(world.messages).toEqual(['firing old of db: old is down', 'firing old of web: old is down'])
   })
 })
 

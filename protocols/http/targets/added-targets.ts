@@ -15,6 +15,8 @@ export type TargetSettings = Readonly<{
   job?: string
   /** The label `machine`, or `none`. Default: that of the host, or in a change, the present one. */
   machine?: string
+  /** The label `team`, or `none`. Default: none, or in a change, the present one. */
+  team?: string
   /** Text that the page of a site must contain. */
   keyword?: string
   /** The HTTP status of a site, or several with commas between them. Default: any from 200 to 299. */

@@ -10,6 +10,8 @@ export type TargetRename = Readonly<{
   former: TargetName
   /** The name that the target has now, after all its changes. */
   current: TargetName
+  /** The team that the target has now, or ''. Absent unless one of its changes gave it another. */
+  currentTeam?: string
   untilMs: number
   /** Whether the rename was in the last two hours, and no target has the former name now. */
   isVacant: boolean
@@ -35,5 +37,11 @@ export function nameKey({ job = '', instance = '', machine = '' }: LabelSet): st
 export function leftoverTest({ removed, renames }: ChangedTargets): (labels: LabelSet) => boolean {
   const removedInstances = new Set(removed)
   const vacantKeys = new Set(renames.filter(({ isVacant }) => isVacant).map(({ former }) => nameKey(former)))
-  return (labels) => removedInstances.has(labels['instance'] ?? '') || vacantKeys.has(nameKey(labels))
+  const currentTeams = new Map(renames.map(({ current, currentTeam }) => [nameKey(current), currentTeam]))
+  return (labels) => {
+    const { instance = '', team } = labels
+    const key = nameKey(labels)
+    const hasFormerTeam = team !== undefined && team !== (currentTeams.get(key) ?? team)
+    return removedInstances.has(instance) || vacantKeys.has(key) || hasFormerTeam
+  }
 }

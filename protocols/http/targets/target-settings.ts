@@ -29,5 +29,8 @@ export const severities = ['critical', 'warning', 'info'] as const
 /** The value of `machine` for a target that belongs to none. */
 export const noMachine = 'none'
 
+/** The value of `team` that takes a target's team away. */
+export const noTeam = 'none'
+
 /** The name of a setting on the command line, without the leading dashes. */
 export const flagOf = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)

@@ -15,7 +15,7 @@ import { removedAnnotation, type Removal } from '../../core/model/alerts/removal
 import { labelsKey, labelValue, onlyLabels, printLabels, withLabel, type Labels } from '../../core/model/labels.ts'
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
-import { machineLabel } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { discoveryMs, withNameOf, type Rename, type TargetChanges } from './target-changes.ts'
 
 /** An element of a query's result: the labels of its alert, and its position in the result. */
@@ -37,7 +37,7 @@ export type ContinuityContext = Readonly<{
 /** Tells a new alert from a live one that had its labels before a rename. */
 const reusedNameLabel = 'name_reused'
 const renamedAnnotation = 'target_changed'
-const describedLabels = new Set(['instance', 'job', machineLabel, 'severity'])
+const describedLabels = new Set(['instance', 'job', machineLabel, teamLabel, 'severity'])
 
 /** A rate has a result with the second scrape. */
 const scrapesAfterRename = 2
@@ -55,9 +55,6 @@ const severityOf = (labels: Labels): string => labelValue(labels, 'severity')
 /** Leaves out the machine of a target, because it is unknown whether a rule would keep a machine that was added. */
 const withoutMachine = (labels: Labels): Labels =>
   labelValue(labels, 'instance') === '' ? labels : withLabel(labels, machineLabel, '')
-
-const matchKey = (labels: Labels): string => labelsKey(withoutMachine(labels))
-const keyWithoutSeverity = (labels: Labels): string => matchKey(withLabel(labels, 'severity', ''))
 
 export class AlertContinuity {
   /** Whether `assign` has changed an alert. */
@@ -83,14 +80,14 @@ export class AlertContinuity {
     this.#followSeverities(elements)
 
     const renamed = [...this.#live].filter(([, alert]) => alert.renamed !== undefined)
-    const renamedByMatchKey = Map.groupBy(renamed, ([, alert]) => matchKey(presentLabelsOf(alert)))
+    const renamedByMatchKey = Map.groupBy(renamed, ([, alert]) => this.#matchKey(presentLabelsOf(alert)))
     const assigned = new Map<string, ResultElement>()
     const leftovers: (readonly [ResultElement, Rename])[] = []
 
     for (const [key, element] of elements) {
-      const followers = renamed.length === 0 ? [] : (renamedByMatchKey.get(matchKey(element.labels)) ?? [])
+      const followers = renamed.length === 0 ? [] : (renamedByMatchKey.get(this.#matchKey(element.labels)) ?? [])
       for (const [alertKey, alert] of followers) {
-        // The series from before and after a change of the machine both match
+        // The series from before and after a change of the machine or the team both match
         const isOutdated = assigned.has(alertKey) && this.#context.targets.renamesFrom(element.labels).length > 0
         if (!isOutdated) assigned.set(alertKey, { index: element.index, labels: alert.labels })
         this.#confirm(alert)
@@ -131,6 +128,12 @@ export class AlertContinuity {
     return lacksHistory && isBriefAbsence
   }
 
+  /** Leaves out a changed team for the same reason as the machine. Other teams come from the rule or the metric. */
+  #matchKey(labels: Labels): string {
+    const kept = withoutMachine(labels)
+    return labelsKey(this.#context.targets.hasChangedTeam(kept) ? withLabel(kept, teamLabel, '') : kept)
+  }
+
   /** How long it takes until results show the series of a target's new name. */
   #settleMs({ intervalMs, timeoutMs }: KnownTarget): number {
     return discoveryMs + scrapesAfterRename * intervalMs + timeoutMs + this.#context.lagMs
@@ -142,7 +145,11 @@ export class AlertContinuity {
     const rename = targets.renamesFrom(labels).find(({ former, target }) => {
       if (alert.renamed !== undefined && former.untilMs <= alert.renamed.atMs) return false
       // The old series may begin an alert after the rename
-      if (!targets.isInUse(labels)) return alert.beganAtMs < former.untilMs + this.#settleMs(target) + lookbackMs
+      const isOfFormerTeam =
+        former.team === labelValue(labels, teamLabel) &&
+        labelValue(labels, 'instance') === labelValue(target.labels, 'instance')
+      if (isOfFormerTeam || !targets.isInUse(labels))
+        return alert.beganAtMs < former.untilMs + this.#settleMs(target) + lookbackMs
       // An alert about a whole machine or job stays with the targets that remain in it
       return alert.beganAtMs < former.untilMs && labelValue(labels, 'instance') !== ''
     })
@@ -159,6 +166,7 @@ export class AlertContinuity {
 
   /** Follows a result that has another severity because the target's setting has changed, and for no other reason. */
   #followSeverities(elements: ReadonlyMap<string, ResultElement>): void {
+    const keyWithoutSeverity = (labels: Labels): string => this.#matchKey(withLabel(labels, 'severity', ''))
     let resultKeys: ReadonlyMap<string, ResultElement[]> | undefined
     for (const alert of this.#live.values()) {
       const labels = presentLabelsOf(alert)
@@ -232,9 +240,9 @@ export class AlertContinuity {
     assigned: Map<string, ResultElement>,
   ): void {
     const { lookbackMs, outlastMs } = this.#context
-    const assignedKeys = new Set(assigned.values().map(({ labels }) => matchKey(labels)))
+    const assignedKeys = new Set(assigned.values().map(({ labels }) => this.#matchKey(labels)))
     for (const [element, { former, target }] of leftovers) {
-      const presentKey = matchKey(withNameOf(target, element.labels))
+      const presentKey = this.#matchKey(withNameOf(target, element.labels))
       const followers = renamedByMatchKey.get(presentKey) ?? []
       const unconfirmed = followers.filter(([, { state, renamed }]) => state === 'firing' && !renamed!.isConfirmed)
       for (const [key, { labels }] of unconfirmed) assigned.getOrInsert(key, { ...element, labels })

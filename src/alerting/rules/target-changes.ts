@@ -1,11 +1,12 @@
 // Finds what users have done to the targets that the labels of an alert name: renamed them, given them another
-// severity, or removed them. A target's name is its `instance`, `machine` and `job`. An alert may have only some of
-// these labels, and the first one that it has decides which targets are candidates.
+// team or severity, or removed them. A target's name is its `instance`, `machine` and `job`. An alert may have only some
+// of these labels, and the first one that it has decides which targets are candidates. The team is no part of the name,
+// because many rules and metrics set that label themselves.
 import { overrideLabels, mergePairs } from '../../core/model/label-changes.ts'
 import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
-import { formerNamesOf } from '../../core/model/targets/former-names.ts'
+import { formerNamesOf, formerTeamsOf } from '../../core/model/targets/former-names.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
-import { machineLabel, settingLabels, type FormerName } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, settingLabels, teamLabel, type FormerName } from '../../core/model/targets/setting-labels.ts'
 import { infoLabels, severityTemplate } from '../../core/model/targets/target-series.ts'
 import type { RulePairs } from './options.ts'
 import type { QueryVector } from './querying.ts'
@@ -106,6 +107,19 @@ export class TargetChanges {
     return labelValue(target?.allLabels ?? [], settingLabels.severity)
   }
 
+  /** Whether the target with this name has changed its team, and `labels` has the present team or a former one. */
+  hasChangedTeam(labels: Labels): boolean {
+    const targets = this.#source.lookup().customized()
+    const team = labelValue(labels, teamLabel)
+    if (targets.length === 0 || team === '' || labelValue(labels, 'instance') === '') return false
+    return byPresentName(targets)
+      .find(labels)
+      .some((target) => {
+        const formerTeams = formerTeamsOf(target.allLabels)
+        return formerTeams.length > 0 && [...formerTeams, labelValue(target.labels, teamLabel)].includes(team)
+      })
+  }
+
   /** Null unless a user has deleted the file of the target with this name. */
   deletionOf(labels: Labels, timeMs: number): Deletion | null {
     const instance = labelValue(labels, 'instance')
@@ -122,10 +136,13 @@ export class TargetChanges {
   }
 }
 
-/** Replaces the name labels that `labels` has by those of the target. */
+/** Replaces the name labels that `labels` has by those of the target, and a former team by its present one. */
 export function withNameOf(target: KnownTarget, labels: Labels): Labels {
   const name = nameOf(target)
   const changes = nameLabels.flatMap((label) => (labelValue(labels, label) === '' ? [] : [label, name[label]]))
+  const hasFormerTeam = formerTeamsOf(target.allLabels).includes(labelValue(labels, teamLabel))
+  if (hasFormerTeam && labelValue(labels, 'instance') !== '')
+    changes.push(teamLabel, labelValue(target.labels, teamLabel))
   return overrideLabels(labels, mergePairs(changes))
 }
 

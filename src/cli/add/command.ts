@@ -31,6 +31,7 @@ export function addCommand(io: ToolIo): Command {
     .option('--name <name>', 'name on pages and in notifications, instead of the host or URL', readName)
     .option('--job <name>', 'label `job` of one exporter or check, but not of a web site', readName)
     .option('--machine <name>', 'machine that the target belongs to, or `none`, default the one with the same host')
+    .option('--team <name>', 'team whose channels get its alerts, or `none`')
     .option('--behind <name>', 'machine or target without which this one cannot be reached')
     .option('--down-after <duration>', 'how long the target may fail before it pages, default as for all targets')
     .option('--interval <duration>', 'how often it is scraped or checked, default as its job')

@@ -43,6 +43,6 @@ function describeOptions(check: Check): string[] {
 }
 
 function describeSettings(request: TargetRequest): string[] {
-  const names = ['machine', ...settingNames] as const
+  const names = ['machine', 'team', ...settingNames] as const
   return names.flatMap((name) => (request[name] ? [`--${flagOf(name)}=${shellWord(request[name])}`] : []))
 }

@@ -7,9 +7,9 @@ import {
 } from '../../../protocols/http/targets/changed-targets.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { labelValue } from '../../core/model/labels.ts'
-import { formerNamesOf } from '../../core/model/targets/former-names.ts'
+import { formerNamesOf, formerTeamsOf } from '../../core/model/targets/former-names.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
-import { machineLabel } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { jobReading } from './configuration.ts'
 import { fileNameFor } from './file-name.ts'
 import { recentMs, recentTombstones } from './tombstones.ts'
@@ -27,6 +27,9 @@ const nameOf = ({ labels }: KnownTarget): TargetName => ({
   machine: labelValue(labels, machineLabel),
 })
 
+const changedTeamOf = ({ labels, allLabels }: KnownTarget): Pick<TargetRename, 'currentTeam'> =>
+  formerTeamsOf(allLabels).length > 0 ? { currentTeam: labelValue(labels, teamLabel) } : {}
+
 export async function changedTargets(deps: Dependencies, nowMs: number): Promise<ChangedTargets> {
   const { config } = deps
   // Listing all targets is costly in a large hive
@@ -40,7 +43,7 @@ export async function changedTargets(deps: Dependencies, nowMs: number): Promise
     formerNamesOf(target.allLabels).map(({ job, instance, machine, untilMs }) => {
       const former = { job, instance, machine }
       const isVacant = nowMs - untilMs < recentMs && !takenKeys.has(nameKey(former))
-      return { former, current: nameOf(target), untilMs, isVacant }
+      return { former, current: nameOf(target), ...changedTeamOf(target), untilMs, isVacant }
     })
   const renames = targets.flatMap(renamesOf).sort((a, b) => a.untilMs - b.untilMs)
 

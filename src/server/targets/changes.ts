@@ -2,11 +2,13 @@
 // former names. Nothing here writes a file.
 import { isDeepStrictEqual } from 'node:util'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
-import { labelPairs } from '../../core/model/labels.ts'
+import { noTeam } from '../../../protocols/http/targets/target-settings.ts'
+import { labelPairs, labelValue } from '../../core/model/labels.ts'
 import {
   formerNamesLabel,
   machineLabel,
   settingLabels,
+  teamLabel,
   type FormerName,
 } from '../../core/model/targets/setting-labels.ts'
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
@@ -48,7 +50,7 @@ export const editableLabels = ({ labels, instance }: FileTarget): EditedLabels =
   instance,
 })
 
-/** The new target, with what it keeps of the old one: labels that were added by hand, its node, machine and token. */
+/** The new target, with what it keeps of the old one: labels added by hand, its node, machine, team and token. */
 export function inPlaceOf(
   old: FileTarget,
   target: TriedTarget,
@@ -57,6 +59,7 @@ export function inPlaceOf(
 ): TriedTarget {
   const ownLabels = labelPairs(old.labels).filter(([name]) => !requestLabels.has(name))
   const labels: EditedLabels = { ...Object.fromEntries(ownLabels), ...target.labels }
+  if (request.team === noTeam) delete labels[teamLabel]
 
   // The node that handles this request need not be the one whose loopback the target means
   const hasSameAddress = old.address === target.address
@@ -145,14 +148,17 @@ export function withFormerName<Next extends NewTarget>(
   scrapeJob: string,
   nowMs: number,
 ): Next {
-  const { job = scrapeJob, instance, [machineLabel]: machine = '' } = next.labels
+  const { job = scrapeJob, instance, [machineLabel]: machine = '', [teamLabel]: team = '' } = next.labels
+  const oldTeam = labelValue(old.labels, teamLabel)
   const former: FormerName = {
     job: old.job || old.scrapeJob,
     instance: old.instance,
     machine: machineOf(old),
+    ...(oldTeam !== team && { team: oldTeam }),
     untilMs: nowMs,
   }
-  if (former.job === job && former.instance === instance && former.machine === machine) return next
+  const keepsName = former.job === job && former.instance === instance && former.machine === machine
+  if (keepsName && oldTeam === team) return next
 
   const formerNames = [...formerNamesOf(old.labels), former].slice(-formerNamesMax)
   return { ...next, labels: { ...next.labels, [formerNamesLabel]: JSON.stringify(formerNames) } }

@@ -5,7 +5,7 @@ import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { flagOf, settingNames } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelsFromObject, labelValue } from '../../core/model/labels.ts'
-import { machineLabel } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { checkOfLabels, type Check } from '../../ingest/checks/definition.ts'
 import type { Change } from './changes.ts'
 import { optionsOfRequest, type TargetRequest } from './request.ts'
@@ -101,10 +101,10 @@ export function refuseTakenNames(changes: readonly Change[], unchanged: readonly
 
 /** Throws if the request has a setting that the listed target lacks, because nothing would be written. */
 export function refuseOtherSettings(existing: FileTarget, { labels }: NewTarget, request: TargetRequest): void {
-  const labelsByOption = { ...labelOfSetting, machine: machineLabel }
-  for (const option of [...settingNames, 'machine'] as const) {
+  const labelsByOption = { ...labelOfSetting, machine: machineLabel, team: teamLabel }
+  for (const option of [...settingNames, 'machine', 'team'] as const) {
     const label = labelsByOption[option]
-    const isThresholdOfOther = option !== 'machine' && labels[label] === undefined
+    const isThresholdOfOther = option !== 'machine' && option !== 'team' && labels[label] === undefined
     if (request[option] === undefined || isThresholdOfOther) continue
     if (labelValue(existing.labels, label) === (labels[label] ?? '')) continue
     const problem = `cannot add ${existing.instance}: it is in ${existing.file} with another "${flagOf(option)}"`

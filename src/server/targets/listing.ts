@@ -2,6 +2,7 @@
 import type { MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelValue } from '../../core/model/labels.ts'
+import { teamLabel } from '../../core/model/targets/setting-labels.ts'
 import type { FilesContext } from './context.ts'
 import { machineOf } from './machines.ts'
 import { optionsOfRequest, type TargetKind, type TargetRequest } from './request.ts'
@@ -37,7 +38,8 @@ export function settingsOf({ labels, scrapeJob }: FileTarget, { config }: Target
 
 export function describeTarget(listed: FileTarget, id: string | null, files: TargetFiles): ListedTarget {
   const { labels, ...target } = { ...listed, machine: machineOf(listed) }
-  const settings = settingsOf(listed, files)
+  const team = labelValue(labels, teamLabel)
+  const settings = { ...(team !== '' && { team }), ...settingsOf(listed, files) }
   const { address, instance, job, metricsPath, check } = target
   if (address.includes('://')) {
     const kind = check === null || check.kind === 'http' ? 'site' : check.kind

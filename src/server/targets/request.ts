@@ -4,7 +4,15 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { withoutQuery } from '../../core/model/net/url.ts'
 import { optionsOfCheck, parseCheck, type Check } from '../../ingest/checks/definition.ts'
-import { addressOf, isMachineName, isName, parseArgument, unsetTokenHash, type Argument } from './argument.ts'
+import {
+  addressOf,
+  isMachineName,
+  isName,
+  isTeamName,
+  parseArgument,
+  unsetTokenHash,
+  type Argument,
+} from './argument.ts'
 import { sitesJob } from './jobs.ts'
 import { parseSettings } from './settings.ts'
 
@@ -21,6 +29,8 @@ type TargetDescription = Readonly<{
   job?: string
   /** The label `machine`, or `none`. Without this, a changed target keeps its machine. */
   machine?: string
+  /** The label `team`, or `none`. Without this, a changed target keeps its team. */
+  team?: string
   /** The ports on which a machine's exporters are looked for. */
   ports?: readonly number[]
   /** Text that the page of a site must contain. */
@@ -58,6 +68,8 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
       throw refusal(`cannot use ${JSON.stringify(text)}: a name has up to 100 letters, digits and the characters _ . -`)
   if (request.machine !== undefined && !isMachineName(request.machine))
     throw refusal(`cannot use ${JSON.stringify(request.machine)} for a machine: give a host, or a name without spaces`)
+  if (request.team !== undefined && !isTeamName(request.team))
+    throw refusal(`cannot use ${JSON.stringify(request.team)} for a team: give a name of up to 100 characters, or none`)
   // As from an unset variable of the shell. The check would then pass with any page
   if (keyword?.trim() === '' || status?.trim() === '') throw refusal('cannot use an empty keyword or status')
 

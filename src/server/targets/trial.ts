@@ -4,12 +4,17 @@
 // listed once for each node. The label `__promhive_node__` says for which.
 import { isDeepStrictEqual } from 'node:util'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
-import { flagOf, thresholdNames, type MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
+import {
+  flagOf,
+  noTeam,
+  thresholdNames,
+  type MonitoringSettings,
+} from '../../../protocols/http/targets/target-settings.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { printDuration } from '../../core/model/duration.ts'
-import { machineLabel } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { describeTiming } from '../../ingest/checks/cron-timing.ts'
 import { labelsOfCheck, type Check, type CronCheck } from '../../ingest/checks/definition.ts'
 import { runCheck } from '../../ingest/checks/run.ts'
@@ -101,8 +106,10 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
     ...(mayBeExporter ? await warningsOfExporter(argument.url, context.ports.http) : []),
   ]
   const machine = chooseMachine(request, argument, listed, files)
+  const { team = noTeam } = request
   const labels = {
     ...(machine !== '' && { [machineLabel]: machine }),
+    ...(team !== noTeam && { [teamLabel]: team }),
     ...(nodeName !== null && { [nodeLabelName]: nodeName }),
     ...labelsOfSettings(settings, findings.scrapeJob.options, context.lookbackMs),
   }

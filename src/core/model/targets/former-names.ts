@@ -14,7 +14,12 @@ export function formerNamesOf(labels: Labels): FormerName[] {
   }
 }
 
+/** The teams that a target had, with '' for none. Empty if its team was never changed. */
+export function formerTeamsOf(labels: Labels): string[] {
+  return formerNamesOf(labels).flatMap(({ team }) => team ?? [])
+}
+
 function isFormerName(value: unknown): value is FormerName {
-  const { job, instance, machine, untilMs } = (value ?? {}) as Record<string, unknown>
-  return [job, instance, machine].every((text) => typeof text === 'string') && Number.isFinite(untilMs)
+  const { job, instance, machine, team = '', untilMs } = (value ?? {}) as Record<string, unknown>
+  return [job, instance, machine, team].every((text) => typeof text === 'string') && Number.isFinite(untilMs)
 }

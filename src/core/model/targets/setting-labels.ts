@@ -4,6 +4,9 @@
 /** The machine that an exporter runs on, or that a check concerns. Its series and alerts have this label. */
 export const machineLabel = 'machine'
 
+/** Who is responsible for a target. Its series and alerts have this label, by which they reach the team's channels. */
+export const teamLabel = 'team'
+
 export const settingLabels = {
   /** How long the target may fail before it pages, as a duration. */
   downAfter: '__promhive_down_after__',
@@ -25,4 +28,11 @@ export const settingLabels = {
 export const formerNamesLabel = '__promhive_former_names__'
 
 /** The labels that a target had until it was changed. `machine` is '' if it had none. */
-export type FormerName = Readonly<{ job: string; instance: string; machine: string; untilMs: number }>
+export type FormerName = Readonly<{
+  job: string
+  instance: string
+  machine: string
+  /** Absent unless the change gave it another team; '' if it had none. */
+  team?: string
+  untilMs: number
+}>

@@ -30,7 +30,7 @@ const withFormerLabels = (expr: string): string =>
   `label_replace(label_replace(${expr}, "former_job", "$1", "job", "(.*)"), "former_instance", "$1", "instance", "(.*)")`
 
 /**
- * The results of the chosen checks, under whichever name they had at each step. They lack the label `machine`.
+ * The results of the chosen checks, under whichever name they had at each step. They lack `machine` and `team`.
  * @param aggregation combines the old and the new series while they overlap.
  */
 export function acrossRenames(
@@ -40,7 +40,7 @@ export function acrossRenames(
 ): string {
   const owners = ownersIn(windowMs)
   const resultsOf = (selector: string): string =>
-    withFormerLabels(`${aggregation} without (machine) (${expression(selector)})`)
+    withFormerLabels(`${aggregation} without (machine, team) (${expression(selector)})`)
   const earlier =
     `${resultsOf('{instance=~"$former"}')} + on (${formerLabels}) group_left (job, instance) 0 * ${owners}` +
     ` and on (job, instance) ${checkMetrics.formerName}${chosenChecks} @ end()`
@@ -62,4 +62,4 @@ function totalOverRange(overTime: 'sum_over_time' | 'count_over_time'): string {
 /** The share of successful probes. Checks that no rename concerns need no subquery. */
 export const availability =
   `${totalOverRange('sum_over_time')} / ${totalOverRange('count_over_time')}` +
-  ` or ignoring (machine) avg_over_time(probe_success${chosenChecks}[$__range])`
+  ` or ignoring (machine, team) avg_over_time(probe_success${chosenChecks}[$__range])`

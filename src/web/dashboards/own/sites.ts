@@ -98,7 +98,7 @@ export const sites = dashboard({
             { color: 'orange', value: 0.99 },
             { color: 'green', value: 0.999 },
           ],
-          queries: { [legend]: `sort(${named(`(${availability}) and ignoring (machine) ${success}`)})` },
+          queries: { [legend]: `sort(${named(`(${availability}) and ignoring (machine, team) ${success}`)})` },
         },
         {
           ...stack('Causes of failures', 'short', {

@@ -63,7 +63,9 @@ it('stores only the hash of a token, and keeps it and added labels through a cha
       __promhive_check_token_sha256__: hashCronToken(token),
     },
   ])
-  expect(await home.list()).toMatch(/^nightly +checks +cron:\/\/backup +\S+ +--every=2d --timezone=\S+ --grace=2h$/m)
+  expect(await home.list()).toMatch(
+    /^nightly +checks +cron:\/\/backup +\S+ +--every=2d --timezone=\S+ --grace=2h --team=db$/m,
+  )
 })
 
 it.each(['"a": #b\n- c', 'Grüße \u0085\u2028\u007f\ufeff 🛒', '{{ .X }} ${env:HOME}'])(

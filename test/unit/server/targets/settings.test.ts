@@ -42,6 +42,36 @@ async function startExporter(metric: string, delayMs = 0): Promise<number> {
   return Number(exporter.address.split(':')[1])
 }
 
+describe('a team', () => {
+  it('is a label that a change keeps, until it gives another team or none', async () => {
+    const home = setUp()
+    await home.add(site, { team: 'shop' })
+    expect(await home.list()).toContain('--team=shop')
+    await expect(home.add(site, { team: 'ops' })).rejects.toThrow('--replace')
+    await expect(home.add(site, { team: 'none' })).rejects.toThrow('--replace')
+
+    await home.add(site, { replace: true, downAfter: '1m' })
+    expect([home.targets()[site].team, home.formerNames(site)]).toEqual(['shop', []])
+    await home.add(site, { replace: true, team: 'ops' })
+    expect(home.targets()[site].team).toBe('ops')
+    await home.add(site, { replace: true, team: 'none' })
+    expect(home.targets()[site].team).toBeUndefined()
+    expect(home.formerNames(site)).toMatchObject([{ team: 'shop' }, { team: 'ops' }])
+  })
+
+  it('is given to all exporters of a machine', async () => {
+    const home = setUp()
+    await home.add('127.0.0.1:1', { name: 'db1', job: 'node' })
+    await home.add('127.0.0.1:2', { name: 'db1', job: 'postgres', team: 'ops' })
+    await home.add('db1', { replace: true, team: 'shop' })
+    expect(home.labelOfEach('team')).toEqual({ 'db1:1': 'shop', 'db1:2': 'shop' })
+  })
+
+  it.each(['', ' shop', 'a\nb', 'x'.repeat(101)])('cannot be %j', (team) =>
+    expect(setUp().add(site, { team })).rejects.toThrow('for a team'),
+  )
+})
+
 describe('settings', () => {
   it.each([
     ['cron://a', { every: day, downAfter: '1m' }, 'no setting "down-after"'],

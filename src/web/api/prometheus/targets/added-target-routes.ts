@@ -121,6 +121,7 @@ const settingsMembers = {
   name: optionalText,
   job: optionalText,
   machine: optionalText,
+  team: optionalText,
   behind: optionalText,
   downAfter: optionalText,
   interval: optionalText,

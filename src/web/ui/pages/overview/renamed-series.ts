@@ -26,8 +26,9 @@ export function withCurrentNames(series: readonly WireSeries[], renames: readonl
 }
 
 /** The labels are sorted, as in the server's responses. */
-function relabelled(metric: LabelSet, { current }: TargetRename): LabelSet {
-  const pairs = Object.entries({ ...metric, ...current }).filter(([, value]) => value !== '')
+function relabelled(metric: LabelSet, { current, currentTeam }: TargetRename): LabelSet {
+  const team = currentTeam ?? metric['team'] ?? ''
+  const pairs = Object.entries({ ...metric, ...current, team }).filter(([, value]) => value !== '')
   return Object.fromEntries(pairs.sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 

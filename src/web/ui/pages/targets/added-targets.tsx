@@ -106,11 +106,12 @@ function statusOf({ kind }: AddedTarget, site: Site | undefined, scraped: Scrape
 
 /** The settings that the name does not show. */
 function describe({ instance, node, settings }: AddedTarget): string {
-  const { target, job, keyword, status, insecure, every, schedule, timezone, grace } = settings
+  const { target, job, team, keyword, status, insecure, every, schedule, timezone, grace } = settings
   const parts = [
     target !== instance && target,
     node !== null && `on ${node}`,
     job,
+    team && `team ${team}`,
     keyword && `contains “${keyword}”`,
     status && `status ${status}`,
     insecure && 'any certificate',

@@ -7,7 +7,7 @@ import {
   type TargetSettings,
   type TargetTrial,
 } from '../../../../../protocols/http/targets/added-targets.ts'
-import { settingsByKind } from '../../../../../protocols/http/targets/target-settings.ts'
+import { noTeam, settingsByKind } from '../../../../../protocols/http/targets/target-settings.ts'
 import { formOf, type Envelope, type Parameters } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 
@@ -26,6 +26,7 @@ export const emptyFields: Fields = {
   timezone: '',
   grace: '',
   machine: '',
+  team: '',
   behind: '',
   downAfter: '',
   interval: '',
@@ -61,7 +62,11 @@ const optionsByKind: Readonly<Record<ReturnType<typeof kindOf>, readonly Option[
 export const optionsFor = (fields: Fields): readonly Option[] => optionsByKind[kindOf(fields)]
 
 /** The options that say when and how it alerts. */
-export const alertOptionsFor = (fields: Fields): readonly Option[] => ['machine', ...settingsByKind[kindOf(fields)]]
+export const alertOptionsFor = (fields: Fields): readonly Option[] => [
+  'team',
+  'machine',
+  ...settingsByKind[kindOf(fields)],
+]
 
 /** Leaves out what was typed into fields that the form no longer shows. */
 export function settingsOf(fields: Fields): TargetSettings {
@@ -94,7 +99,8 @@ export function changeTarget(
   { renewsToken }: Readonly<{ renewsToken: boolean }>,
 ) {
   const parameters = { id, version, force: forceAfter(trial), renew_token: String(renewsToken) }
-  return send<SavedTargets>('PUT', addedTargetsPath, parameters, settings)
+  // The form shows the present team, so an empty field takes it away
+  return send<SavedTargets>('PUT', addedTargetsPath, parameters, { ...settings, team: settings.team || noTeam })
 }
 
 export const removeTarget = ({ id, version }: AddedTarget) =>

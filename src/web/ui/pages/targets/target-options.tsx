@@ -17,6 +17,7 @@ const optionTexts: Readonly<Record<Option, Readonly<{ label: string; placeholder
   schedule: { label: 'Or at the times in its crontab', placeholder: 'such as 0 4 * * 1-5' },
   timezone: { label: 'Time zone', placeholder: "the server's, or such as Europe/Berlin" },
   grace: { label: 'May be late by', placeholder: 'from 1m to 2h, by how often it runs' },
+  team: { label: 'Team that gets its alerts', placeholder: 'none, or such as shop' },
   machine: { label: 'Belongs to the machine', placeholder: 'the one with the same host' },
   behind: { label: 'Is behind', placeholder: 'a machine or target, such as a router' },
   downAfter: { label: 'Pages after failing for', placeholder: 'as all targets, or such as 2m' },
