@@ -29,7 +29,7 @@ export type SharedUser = Readonly<{
   removed: number
   /** The version of `user add`; 0 for none. */
   added: number
-  /** Null if no command has set it. `hash` is of bcrypt, and `isSecret` as for a file. */
+  /** Null if no command has set it. `hash` is of bcrypt, or a token's SHA-256. `isSecret` is as for a file. */
   password: Readonly<{ version: number; hash: string; isSecret: boolean }> | null
   role: Readonly<{ version: number; name: string }> | null
 }>
@@ -56,6 +56,9 @@ export function decodeChanges(text: string, source: string): SharedChanges {
 
 const isVersion = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
 
+export const isTokenHash = (hash: string): boolean => /^[0-9a-f]{64}$/.test(hash)
+const isHash = (hash: string): boolean => /^\$2[\w$./]+$/.test(hash) || isTokenHash(hash)
+
 const isFile = ({ path, text, isSecret, edits }: SharedFile): boolean =>
   typeof path === 'string' &&
   typeof text === 'string' &&
@@ -66,5 +69,5 @@ const isUser = ({ name, removed, added, password, role }: SharedUser): boolean =
   typeof name === 'string' &&
   isVersion(removed) &&
   isVersion(added) &&
-  (password === null || (isVersion(password.version) && /^\$2[\w$./]+$/.test(password.hash))) &&
+  (password === null || (isVersion(password.version) && isHash(password.hash))) &&
   (role === null ? added === 0 : isVersion(role.version) && typeof role.name === 'string')

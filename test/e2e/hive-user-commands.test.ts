@@ -22,6 +22,16 @@ it.skipIf(natsMissing !== '')(`all nodes get the users ${natsMissing}`, { timeou
   expect(await hive.run('b', 'user remove ann')).toMatch(confirmation)
   expect(await read('a', 'ann')).toBe(401)
 
+  // A token works on the other node, and so does what it has posted
+  const added = await hive.run('a', 'user add ci --role=deployer --token')
+  const token = `ci:${/promhive_\S+/.exec(added)![0]}`
+  expect((await hive.request('b', '/api/annotations', token, 'POST', '{"text":"Deployed"}')).status).toBe(200)
+  await eventually(async () => (await hive.request('a', '/api/annotations', `bob:${password}`)).json()).toMatchObject([
+    { text: 'Deployed', login: 'ci' },
+  ])
+  expect(await hive.run('b', 'user remove ci')).toMatch(confirmation)
+  expect((await hive.request('a', '/api/annotations', token, 'POST', '{"text":"Again"}')).status).toBe(401)
+
   // Each node is changed while the other is down. The removal comes first, and still wins
   await hive.kill('a')
   expect(await hive.run('b', 'user remove bob')).toMatch(/^0: [^]*Warning: a has not confirmed/)

@@ -177,3 +177,31 @@ it('adds no viewer to a server that it cannot restart, where she would have all 
   expect(await status(`${server}/api/v1/labels`, 'ann:first')).toBe(401)
   expect(existsSync(join(path, 'access.yml'))).toBe(false)
 })
+
+it('gives a CI system a token that can only mark its own deployments', { timeout }, async () => {
+  const { server, promhive } = await runningServer({ login: 'roles' })
+  const tokenIn = (output: string): string => /^0: (promhive_\S+)\n/.exec(output)![1]!
+  const call = (token: string, operation: string, body?: object): Promise<Response> => {
+    const [method, path] = operation.split(' ')
+    const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }
+    return fetch(`http://${server}${path}`, { method, headers, body: body && JSON.stringify(body) })
+  }
+  const status = async (...args: Parameters<typeof call>): Promise<number> => (await call(...args)).status
+
+  const ci = tokenIn(await promhive('user add ci --role=deployer --token'))
+  const editor = tokenIn(await promhive('user add editor --role=operator --token'))
+  expect(await promhive('user list')).toMatch(/ci +deployer +a token/)
+  const own = await (await call(ci, 'POST /api/annotations', { text: 'Deployed' })).json()
+  const other = await (await call(editor, 'POST /api/annotations', { text: 'Moved' })).json()
+
+  expect(await status(ci, `PATCH /api/annotations/${own.id}`, { text: 'Deployed 2.4' })).toBe(200)
+  const refused = [`DELETE /api/annotations/${other.id}`, 'GET /api/annotations', 'GET /api/v1/query?query=up']
+  for (const operation of [...refused, 'POST /alertmanager/api/v2/silences']) expect(await status(ci, operation)).toBe(403)
+  expect(await status(editor, `DELETE /api/annotations/${own.id}`)).toBe(200)
+
+  const replaced = tokenIn(await promhive('user password ci'))
+  expect(await status(ci, 'POST /api/annotations', { text: 'Old token' })).toBe(401)
+  expect(await status(replaced, 'POST /api/annotations', { text: 'New token' })).toBe(200)
+  expect(await promhive('user remove ci')).toMatch(/^0: Removed ci/)
+  expect(await status(replaced, 'POST /api/annotations', { text: 'Removed' })).toBe(401)
+})

@@ -1,6 +1,6 @@
 // Repeats on this node what `promhive user` has done on another. It edits only the lines of that user, so other edits
 // by hand are neither lost nor spread.
-import type { SharedUser } from '../../../protocols/bus/shared-changes.ts'
+import { isTokenHash, type SharedUser } from '../../../protocols/bus/shared-changes.ts'
 import { readChangesFile } from '../../config/node/changes-file.ts'
 import { editsOfUser, mergeUsers, missingUsers, userNamed, type UserEdits } from '../../config/shared-users.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -28,7 +28,8 @@ export async function takeUser(user: SharedUser, installation: Installation, io:
   const logins = new Logins(installation)
   if (edits.isRemoved) remove(name, logins)
   const isChangedByCommand = userNamed(local, name).password !== null
-  setPassword(name, edits, logins, { isChangedByCommand })
+  if (edits.password !== null && isTokenHash(edits.password.hash)) setToken(name, edits.password.hash, edits, logins)
+  else setPassword(name, edits, logins, { isChangedByCommand })
   await setRole(name, edits, logins, installation)
 
   const drafts = [logins.access, logins.web].filter(({ isEdited }) => isEdited)
@@ -43,12 +44,17 @@ export async function takeUser(user: SharedUser, installation: Installation, io:
 }
 
 function remove(name: string, logins: Logins): void {
-  if (logins.users.includes(name)) {
-    if (logins.users.length === 1 && !logins.hasAccessFile)
-      throw refusal('without its last user, it would admit everybody')
-    logins.removePassword(name)
-  }
-  logins.removeGrants(name)
+  if (logins.users.includes(name) && logins.users.length === 1 && !logins.hasAccessFile)
+    throw refusal('without its last user, it would admit everybody')
+  logins.remove(name)
+}
+
+function setToken(name: string, sha256: string, { isAdded }: UserEdits, logins: Logins): void {
+  if (!logins.hasAccessFile) throw refusal('its first token needs new flags and a restart')
+  if (logins.names().includes(name)) throw refusal('it has a user with the name of a new token')
+  // A new token must not bring back one that was removed by hand
+  if (!isAdded && !logins.isToken(name)) throw refusal('it lacks a token that was replaced')
+  logins.setToken(name, sha256)
 }
 
 function setPassword(
@@ -77,7 +83,7 @@ async function setRole(name: string, edits: UserEdits, logins: Logins, installat
   const role = roleNames.find((known) => known === edits.role!.name)
   if (role === undefined) throw refusal('it does not know a role of a later release')
 
-  const isKnown = edits.isAdded || (!edits.isRemoved && logins.names().includes(name))
+  const isKnown = edits.isAdded || (!edits.isRemoved && (logins.names().includes(name) || logins.isToken(name)))
   if (!isKnown && !logins.hasIdentityProvider()) throw refusal('it lacks a user whose role was changed')
 
   // A server that was started without an access file gives every user all rights

@@ -7,10 +7,8 @@ import { readText } from '../../config/config-files.ts'
 import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
-/**
- * Prints the token alone to standard output, so that it can be redirected to a file, and the rest to standard error.
- */
-export function makeToken(name: string, io: CheckIo): ExitCode {
+/** `sha256` is what the access file keeps. */
+export function newToken(name: string): Readonly<{ token: string; sha256: string }> {
   // A colon would end the user name in basic authentication.
   if (!/^\w[\w.@-]*$/.test(name)) {
     throw new PromhiveError(
@@ -20,11 +18,19 @@ export function makeToken(name: string, io: CheckIo): ExitCode {
   }
   // The prefix lets secret scanners recognize a token.
   const token = `promhive_${randomBytes(32).toString('base64url')}`
+  return { token, sha256: hash('sha256', token) }
+}
+
+/**
+ * Prints the token alone to standard output, so that it can be redirected to a file, and the rest to standard error.
+ */
+export function makeToken(name: string, io: CheckIo): ExitCode {
+  const { token, sha256 } = newToken(name)
   io.print(token)
   io.printError(
     'The token is not stored anywhere. Add this line under `tokens:` in the access file, and name it in a grant:',
   )
-  io.printError(`  - { name: '${name}', sha256: ${hash('sha256', token)} }`)
+  io.printError(`  - { name: '${name}', sha256: ${sha256} }`)
   return exitCodes.success
 }
 

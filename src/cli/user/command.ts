@@ -6,7 +6,7 @@ import { roleNames, type Role } from './roles.ts'
 import type { UserFlags } from './user.ts'
 
 const roleHelp =
-  'a viewer reads everything; an operator also silences and acknowledges alerts, and edits dashboards; a sender only writes samples; an admin may do everything'
+  'a viewer reads everything; an operator also silences and acknowledges alerts, and edits dashboards; a sender only writes samples; a deployer only marks deployments on graphs; an admin may do everything'
 
 export function userCommand(io: ToolIo): Command {
   const program = new Command('promhive user')
@@ -24,22 +24,28 @@ export function userCommand(io: ToolIo): Command {
   const passwordOption = (): Option => new Option('--password-file <file>', 'file with the password, instead of asking')
   const load = () => import('./user.ts')
 
-  verb('add <name>', 'Adds a user with a password. For the first user, the server restarts once.')
+  verb('add <name>', 'Adds a user with a password or a token. For the first user, the server restarts once.')
     .addOption(new Option('--role <role>', roleHelp).choices(roleNames).makeOptionMandatory())
     .addOption(passwordOption())
+    .addOption(
+      new Option('--token', 'for a program: print a new token, instead of asking for a password').conflicts([
+        'passwordFile',
+        'anonymousAlerts',
+      ]),
+    )
     .option('--anonymous-alerts', 'for the first user: let programs without a login go on sending alerts')
     .option('--no-anonymous-alerts', 'refuse their alerts, although the server has received some')
     .action(async (name: string, flags: UserFlags & { role: Role }) => (await load()).addUser(name, flags, io))
   verb('list', 'Lists the users and their roles. The server need not run.').action(async (flags: UserFlags) =>
     (await load()).listUsers(flags, io),
   )
-  verb('password <name>', 'Changes the password of a user. The old one stops working at once.')
+  verb('password <name>', 'Changes the password of a user, or prints a new token. The old one stops working at once.')
     .addOption(passwordOption())
     .action(async (name: string, flags: UserFlags) => (await load()).changePassword(name, flags, io))
   verb('role <name>', 'Replaces the rights of a user by those of a role.')
     .addArgument(new Argument('<role>', roleHelp).choices(roleNames))
     .action(async (name: string, role: Role, flags: UserFlags) => (await load()).changeRole(name, role, flags, io))
-  verb('remove <name>', 'Removes the password and the rights of a user, at once.').action(
+  verb('remove <name>', 'Removes the password or token and the rights of a user, at once.').action(
     async (name: string, flags: UserFlags) => (await load()).removeUser(name, flags, io),
   )
   return onlyOnce(program)

@@ -1,12 +1,12 @@
-// The two files that say who may log in: the web configuration has the passwords, and the access file the rights.
-// Either may be absent. Without an access file, every user may do everything.
+// The two files that say who may log in: the web configuration has the passwords, and the access file the tokens and
+// rights. Either may be absent. Without an access file, every user may do everything.
 import { join } from 'node:path'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { accessFileName, webFileName } from '../../config/init-layout.ts'
 import { parseWebConfig } from '../../config/web-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { explainProblem, type ConfigProblem } from '../../core/schema/problem.ts'
-import { printYaml } from '../../core/yaml/text-edit.ts'
+import { printYaml, readYamlData } from '../../core/yaml/text-edit.ts'
 import type { Grant } from '../../web/api/edge/access/options.ts'
 import { accessFileHeader, selfScrapeUser, webFileHeader } from '../init/password.ts'
 import { Draft } from './draft.ts'
@@ -60,9 +60,24 @@ export class Logins {
     return [...new Set([...this.users, ...this.#grants().flatMap(({ users }) => users)])]
   }
 
-  /** The grants that name the user. */
+  /** The names of tokens. One that a user has too means that user in a command, and is left out. */
+  tokenNames(): string[] {
+    const tokens = new Set(this.hasAccessFile ? this.#accessConfig().tokens.values() : [])
+    return [...tokens.difference(new Set(this.names()))]
+  }
+
+  isToken(name: string): boolean {
+    return this.tokenNames().includes(name)
+  }
+
+  /** The grants that name the user or token. */
   grantsOf(name: string): Grant[] {
-    return this.#grants().filter(({ users }) => users.includes(name))
+    const key = this.#grantKeyOf(name)
+    return this.#grants().filter((grant) => grant[key].includes(name))
+  }
+
+  #grantKeyOf(name: string): 'users' | 'tokens' {
+    return this.isToken(name) ? 'tokens' : 'users'
   }
 
   grantsOfEveryone(): Grant[] {
@@ -105,17 +120,36 @@ export class Logins {
     )
   }
 
-  removePassword(name: string): void {
-    this.web.edit({ kind: 'remove', path: ['basic_auth_users', name] }, `remove ${name} from basic_auth_users`)
+  /** Removes the password or token, and the grants. */
+  remove(name: string): void {
+    const isToken = this.isToken(name)
+    if (this.users.includes(name))
+      this.web.edit({ kind: 'remove', path: ['basic_auth_users', name] }, `remove ${name} from basic_auth_users`)
+    this.#removeGrants(name)
+    if (isToken) this.#removeToken(name)
+  }
+
+  /** Replaces all tokens of this name. */
+  setToken(name: string, sha256: string): void {
+    this.#removeToken(name)
+    const yaml = `{ name: ${inBrackets(name)}, sha256: '${sha256}' }`
+    this.access.edit({ kind: 'insert', path: ['tokens'], yaml }, `add under tokens:\n  - ${yaml}`)
+  }
+
+  #removeToken(name: string): void {
+    // The parsed configuration has lost the positions of tokens with equal hashes
+    const { tokens } = readYamlData(this.access.text).value as Readonly<{ tokens?: readonly { name: string }[] | null }>
+    for (const [index, token] of [...(tokens ?? []).entries()].reverse())
+      if (token.name === name)
+        this.access.edit({ kind: 'remove', path: ['tokens', index] }, `remove ${name} from tokens`)
   }
 
   /** Replaces the user's grants, unless they already give this role. */
   setRole(name: string, role: Role, remark = ''): void {
     if (this.hasAccessFile && roleOf(this.grantsOf(name)) === role) return
-    if (this.hasAccessFile) this.removeGrants(name)
-    // Within brackets, more characters need quotes than in a value of its own
-    const nameYaml = /^[\w.@+-]+$/.test(name) ? printYaml(name).trim() : JSON.stringify(name)
-    this.addGrant(`{ users: [${nameYaml}], may: [${rightsOfRole[role].join(', ')}] } ${remark}`.trim())
+    const key = this.#grantKeyOf(name)
+    if (this.hasAccessFile) this.#removeGrants(name)
+    this.addGrant(`{ ${key}: [${inBrackets(name)}], may: [${rightsOfRole[role].join(', ')}] } ${remark}`.trim())
   }
 
   addGrant(yaml: string): void {
@@ -123,17 +157,17 @@ export class Logins {
   }
 
   /** A grant that names nobody else is removed as a whole. */
-  removeGrants(name: string): void {
-    const instruction = `remove ${name} from the users of all grants`
+  #removeGrants(name: string): void {
+    const key = this.#grantKeyOf(name)
+    const instruction = `remove ${name} from the ${key} of all grants`
     // From the end, so that a removal does not change the next index
-    for (const [index, { users, groups, tokens, everyone }] of [...this.#grants().entries()].reverse()) {
-      const positions = [...users.keys()].filter((position) => users[position] === name).reverse()
-      const namesOthers = users.length > positions.length || groups.length > 0 || tokens.length > 0 || everyone
+    for (const [index, grant] of [...this.#grants().entries()].reverse()) {
+      const { users, groups, tokens, everyone } = grant
+      const positions = [...grant[key].keys()].filter((position) => grant[key][position] === name).reverse()
+      const namesOthers = users.length + groups.length + tokens.length > positions.length || everyone
       if (positions.length === 0) continue
 
-      const paths = namesOthers
-        ? positions.map((position) => ['grants', index, 'users', position])
-        : [['grants', index]]
+      const paths = namesOthers ? positions.map((position) => ['grants', index, key, position]) : [['grants', index]]
       for (const path of paths) this.access.edit({ kind: 'remove', path }, instruction)
     }
   }
@@ -150,6 +184,9 @@ export class Logins {
     return validConfig(parseAccessConfig(this.access.text, this.access.path))
   }
 }
+
+/** Within brackets, more characters need quotes than in a value of its own. */
+const inBrackets = (name: string): string => (/^[\w.@+-]+$/.test(name) ? printYaml(name).trim() : JSON.stringify(name))
 
 function validConfig<T>({ config, problems }: Readonly<{ config: T | null; problems: readonly ConfigProblem[] }>): T {
   if (config !== null) return config

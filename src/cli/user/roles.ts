@@ -2,13 +2,14 @@
 import { rights, type Right } from '../../../protocols/http/caller.ts'
 import type { Grant } from '../../web/api/edge/access/options.ts'
 
-export const roleNames = ['viewer', 'operator', 'sender', 'admin'] as const
+export const roleNames = ['viewer', 'operator', 'sender', 'deployer', 'admin'] as const
 export type Role = (typeof roleNames)[number]
 
 export const rightsOfRole: Readonly<Record<Role, readonly Right[]>> = {
   viewer: ['read'],
   operator: ['read', 'silence', 'edit'],
   sender: ['ingest'],
+  deployer: ['annotate'],
   admin: ['admin'],
 }
 

@@ -12,6 +12,7 @@ import {
   selfScrapeUser,
 } from '../init/password.ts'
 import { isReadableByAll, recordUser } from '../share/record.ts'
+import { newToken } from '../tool/access.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { sleep, type ToolIo } from '../tool/tool-io.ts'
 import { checkEveryMs as accessFileDelayMs } from '../../web/login/access-file.ts'
@@ -23,14 +24,21 @@ import { findOwnScrapes } from './own-scrapes.ts'
 import { describeGrants, type Role } from './roles.ts'
 import { findRunningServer } from './running-server.ts'
 
-export type UserFlags = Readonly<{ directory?: string; passwordFile?: string; anonymousAlerts?: boolean }>
+export type UserFlags = Readonly<{
+  directory?: string
+  passwordFile?: string
+  token?: boolean
+  anonymousAlerts?: boolean
+}>
 
 /** A colon would end the name in basic authentication. */
 const namePattern = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,99}$/u
 
 const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
 
-function open({ directory }: UserFlags, io: ToolIo): Pick<Plan, 'installation' | 'logins'> {
+type Opened = Pick<Plan, 'installation' | 'logins'>
+
+function open({ directory }: UserFlags, io: ToolIo): Opened {
   const installation = findOwnInstallation(directory, io)
   return { installation, logins: new Logins(installation) }
 }
@@ -43,6 +51,10 @@ export async function addUser(name: string, flags: UserFlags & Readonly<{ role: 
       `cannot name a user ${JSON.stringify(name)}: use up to 100 letters, digits and the characters _ . @ + -`,
     )
   refuseOwnUser(name, 'add')
+  if (logins.isToken(name))
+    throw refusal(`cannot add ${name}: this token exists. To replace it: promhive user password ${name}`)
+  if (flags.token === true) return addToken(name, role, { installation, logins }, io)
+
   // If the first command was killed before its restart, the server is still open, and repeating the command finishes it
   const isUnfinished =
     logins.hasAccessFile && (await findRunningServer(installation, logins.servesTls))?.protection === 'none'
@@ -72,11 +84,41 @@ export async function addUser(name: string, flags: UserFlags & Readonly<{ role: 
     io.print(`Nobody can log in as an administrator yet: ${commandOf(installation)} add NAME --role=admin`)
 }
 
+async function addToken(name: string, role: Role, opened: Opened, io: ToolIo): Promise<void> {
+  const { installation, logins } = opened
+  if (!logins.hasAccessFile)
+    throw refusal(
+      `cannot add a token: this server has no roles yet. First add a person, such as with: ${commandOf(installation)} add NAME --role=operator`,
+    )
+  if (logins.names().includes(name)) throw refusal(`cannot add a token named ${name}: a user has this name`)
+
+  const { token, sha256 } = newToken(name)
+  logins.setToken(name, sha256)
+  logins.setRole(name, role)
+  const record = recordUser(installation, { kind: 'add', name, role, hash: sha256, isSecret: false })
+  await carryOutWithToken({ ...noPreparation, ...opened, record }, `Added ${name} as ${role}.`, token, io)
+}
+
+async function replaceToken(name: string, opened: Opened, io: ToolIo): Promise<void> {
+  const { token, sha256 } = newToken(name)
+  opened.logins.setToken(name, sha256)
+  const record = recordUser(opened.installation, { kind: 'password', name, hash: sha256, isSecret: false })
+  const outcome = `Replaced the token of ${name}. The old one no longer works.`
+  await carryOutWithToken({ ...noPreparation, ...opened, record }, outcome, token, io)
+}
+
+/** Only the token goes to standard output, so that it can be redirected to a file. */
+async function carryOutWithToken(plan: Plan, outcome: string, token: string, io: ToolIo): Promise<void> {
+  const onApplied = (): void => io.print(token)
+  const reporting = { ...io, print: (line: string) => io.printError(line) }
+  await carryOut(plan, `${outcome} The token is shown only now.`, { mayRestart: false, onApplied }, reporting)
+}
+
 export async function changeRole(name: string, role: Role, flags: UserFlags, io: ToolIo): Promise<void> {
   const { installation, logins } = open(flags, io)
   refuseOwnUser(name, 'change')
   // Somebody who logs in by single sign-on or a proxy has no password here, and so may be new
-  if (!logins.hasIdentityProvider() || !namePattern.test(name)) refuseUnknown(name, logins.names(), 'change')
+  if (!logins.hasIdentityProvider() || !namePattern.test(name)) refuseUnknown(name, allNames(logins), 'change')
   if (logins.describeRights(name) === role) {
     io.print(`${oneLine(name)} is already ${role}.`)
     return warnOfPendingRestart({ installation, logins }, io)
@@ -93,6 +135,11 @@ export async function changePassword(name: string, flags: UserFlags, io: ToolIo)
   const { installation, logins } = open(flags, io)
   const verb = 'change the password of'
   refuseOwnUser(name, verb)
+  if (logins.isToken(name)) {
+    if (flags.passwordFile !== undefined)
+      throw refusal(`cannot ${verb} ${name}: it is a token. Leave out --password-file`)
+    return replaceToken(name, { installation, logins }, io)
+  }
   refuseUnknown(name, logins.users, verb)
   await refuseScraper(name, verb, installation, io)
 
@@ -105,13 +152,13 @@ export async function changePassword(name: string, flags: UserFlags, io: ToolIo)
 export async function removeUser(name: string, flags: UserFlags, io: ToolIo): Promise<void> {
   const { installation, logins } = open(flags, io)
   refuseOwnUser(name, 'remove')
-  refuseUnknown(name, logins.names(), 'remove')
+  refuseUnknown(name, allNames(logins), 'remove')
   refuseLastAdmin(name, 'remove', logins)
   await refuseScraper(name, 'remove', installation, io)
 
-  if (logins.users.includes(name)) logins.removePassword(name)
-  logins.removeGrants(name)
-  const notes = logins.hasIdentityProvider()
+  const mayUseProvider = logins.hasIdentityProvider() && !logins.isToken(name)
+  logins.remove(name)
+  const notes = mayUseProvider
     ? [
         `If ${name} also logs in by single sign-on or a proxy, the rights of their groups remain until you remove them there.`,
       ]
@@ -136,11 +183,12 @@ export async function listUsers(flags: UserFlags, io: ToolIo): Promise<void> {
 
   const remarkOf = (name: string): string => {
     if (name === selfScrapeUser) return selfScrapePurpose
+    if (logins.isToken(name)) return 'a token'
     return logins.users.includes(name) ? '' : 'has no password here'
   }
-  const rows = logins
-    .names()
-    .map((name) => [oneLine(name), oneLine(logins.describeRights(name)), remarkOf(name)] as const)
+  const rows = allNames(logins).map(
+    (name) => [oneLine(name), oneLine(logins.describeRights(name)), remarkOf(name)] as const,
+  )
   const everyone = logins.grantsOfEveryone()
   if (everyone.length > 0) rows.push(['(everyone)', oneLine(describeGrants(everyone)), 'also without a login'])
 
@@ -153,15 +201,14 @@ export async function listUsers(flags: UserFlags, io: ToolIo): Promise<void> {
   await warnOfPendingRestart({ installation, logins }, io)
 }
 
-async function warnOfPendingRestart(
-  { installation, logins }: Pick<Plan, 'installation' | 'logins'>,
-  io: ToolIo,
-): Promise<void> {
+async function warnOfPendingRestart({ installation, logins }: Opened, io: ToolIo): Promise<void> {
   if (!ignoresAccessFile(logins, await findRunningServer(installation, logins.servesTls))) return
   io.printError(
     `Warning: these users and roles are not in force. Restart the server with the flags in ${installation.flagsFile.path}.`,
   )
 }
+
+const allNames = (logins: Logins): string[] => [...logins.names(), ...logins.tokenNames()]
 
 const commandOf = ({ isService }: Installation): string => `${isService ? 'sudo ' : ''}promhive user`
 
@@ -179,7 +226,7 @@ function refuseUnknown(name: string, names: readonly string[], verb: string): vo
 }
 
 function refuseLastAdmin(name: string, verb: string, logins: Logins): void {
-  const canLogIn = logins.users.includes(name) || logins.hasIdentityProvider()
+  const canLogIn = logins.users.includes(name) || (logins.hasIdentityProvider() && !logins.isToken(name))
   if (canLogIn && logins.isAdmin(name) && !logins.hasAdminBesides(name))
     throw refusal(
       `cannot ${verb} ${name}: this is the last administrator. Add another one first: promhive user add NAME --role=admin`,
@@ -227,7 +274,7 @@ async function readPassword(name: string, { passwordFile }: UserFlags, io: ToolI
 async function carryOut(
   plan: Plan,
   outcome: string,
-  { mayRestart }: Readonly<{ mayRestart: boolean }>,
+  { mayRestart, onApplied }: Readonly<{ mayRestart: boolean; onApplied?: () => void }>,
   io: ToolIo,
 ): Promise<void> {
   const { installation, logins, notes, record, addedFlags } = plan
@@ -239,6 +286,7 @@ async function carryOut(
   const effect = await applyPlan(plan, server, io)
   // What follows this command in a script can then rely on the new rights
   if (logins.hasAccessFile && logins.access.isEdited) await sleep(accessFileDelayMs)
+  onApplied?.()
 
   const lines = [outcome, `Wrote ${paths.join(', ')}.`, ...notes, ...effectLines(effect, plan)]
   for (const line of lines) io.print(oneLine(line))

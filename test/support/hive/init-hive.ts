@@ -100,10 +100,14 @@ export class InitHive {
     await until('their NATS has ended', () => names.every((name) => natsPidIn(`${this.path(name)}/`) === null))
   }
 
-  request(name: string, path: string, login = `admin:${password}`, method = 'GET'): Promise<Response> {
+  request(name: string, path: string, login = `admin:${password}`, method = 'GET', body?: string): Promise<Response> {
     const ports = this.#ports.get(name)!
     const port = path.startsWith('/api/v2/') ? ports.alertmanager : ports.web
-    return fetch(`http://127.0.0.1:${port}${path}`, { method, headers: { authorization: `Basic ${btoa(login)}` } })
+    return fetch(`http://127.0.0.1:${port}${path}`, {
+      method,
+      headers: { authorization: `Basic ${btoa(login)}` },
+      body,
+    })
   }
 
   async status(name: string): Promise<ClusterStatus> {

@@ -34,7 +34,7 @@ const json = (body: unknown): ApiResponse => ({
   body: JSON.stringify(body),
 })
 
-export function annotationRoutes({ backend, clock }: Edge): Route[] {
+export function annotationRoutes({ backend, options, clock }: Edge): Route[] {
   const visibleTo = ({ scope, caller }: ApiRequest): readonly OwnedAnnotation[] => {
     const all = backend.annotations().list()
     if (scope === null) return all
@@ -78,10 +78,10 @@ export function annotationRoutes({ backend, clock }: Edge): Route[] {
     ownBody: true,
     async handler(request) {
       // The right of a caller has already been checked
-      if (request.caller === null && backend.dashboards.editing === null)
+      if (request.caller === null && !options.enableSilences && backend.dashboards.editing === null)
         throw new PromhiveError(
           'FORBIDDEN',
-          'without an access file, start this server with --web.enable-dashboard-editing to change annotations',
+          'without an access file, annotations need --web.enable-dashboard-editing or --web.enable-silences',
         )
       return json(await handle(request))
     },

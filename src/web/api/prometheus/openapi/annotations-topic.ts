@@ -13,8 +13,8 @@ export const annotations: ApiTopic = {
   title: 'Annotations',
   description:
     "The paths and bodies are Grafana's. Times are in milliseconds; one below 10¹¹ is taken as seconds. Without an " +
-    'access file, changes need `--web.enable-dashboard-editing`. Changing the annotation of somebody else needs the ' +
-    'right `edit`.',
+    'access file, changes need `--web.enable-dashboard-editing` or `--web.enable-silences`. Changing the annotation ' +
+    'of somebody else needs the right `edit`.',
   guide: 'deployments.md',
   operations: [
     {
