@@ -7,6 +7,7 @@ import type { Handlers, RequestContext, WorkerState } from '../../src/storage/sh
 import { compareLabels, compareText, type Labels, sortedUnion } from '../../src/core/model/labels.ts'
 import { packLabels } from '../../src/core/model/packed-labels.ts'
 import { compileMatchers, type CompiledMatcher } from '../../src/core/model/matching.ts'
+import { readRuns } from '../../src/core/model/sample-runs.ts'
 import { SampleColumns, type SeriesSource } from '../../src/core/model/samples.ts'
 import { isStaleAt, staleNaN } from '../../src/core/model/staleness.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
@@ -15,6 +16,7 @@ import { selectSeries } from '../../src/storage/tsdb/head/select.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { writeLabelSets } from '../../src/storage/shards/shared/label-sets-json.ts'
 import { packSamples } from '../../src/storage/shards/shared/packed-samples.ts'
+import { seriesOfRuns } from '../../src/storage/shards/shared/series-runs.ts'
 import { chunksOf } from '../../src/storage/shards/worker/chunks.ts'
 import { federationOf, latestOf } from '../../src/storage/shards/worker/latest.ts'
 import { storedSeries } from '../../src/storage/shards/worker/readable-series.ts'
@@ -54,6 +56,7 @@ const labelValueBytes = 150
 /** Estimated memory of a series in a response without its labels and samples, and of a sample's time and value. */
 const seriesOverheadBytes = 400
 const sampleBytes = 16
+const runBytes = 32
 /** Cancellation is checked for every 256th series. */
 const cancelCheckMask = 255
 
@@ -154,7 +157,8 @@ export function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     lastFloats: (request, context) => ({ body: lastFloats(seriesSource(context), request) }),
     samples(request, context) {
       if (request.isInternal !== true) queried.exported(request.matchers)
-      return { body: readSamples(seriesSource(context), request, context) }
+      const read = request.asRuns === true ? readAllRuns : readSamples
+      return { body: read(seriesSource(context), request, context) }
     },
     packedSamples(request, context) {
       if (request.isInternal !== true) queried.exported(request.matchers)
@@ -253,6 +257,31 @@ function readSamples(
     })
   }
   return out.sort((a, b) => compareLabels(a.labels, b.labels))
+}
+
+function readAllRuns(
+  source: SeriesSource,
+  { matchers, startMs, endMs, samplesMax }: SamplesRequest,
+  context: RequestContext,
+): SeriesColumns[] {
+  const set = source.select({ matchers, startMs, endMs, reserve: (bytes) => context.memory.reserve(bytes) })
+  const out: SeriesColumns[] = []
+  const scratch = new SampleColumns()
+  let total = 0
+  for (let i = 0; i < set.length; i++) {
+    if (context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled')
+    const runs = readRuns(set, i, scratch)
+    const { length } = runs.counts
+    if (length === 0) continue
+    total += length
+    if (total > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
+
+    const labels = set.labels(i)
+    // Reserves the size twice, because the main thread gets a copy
+    context.memory.reserve(2 * (copiedBytes(labels) + seriesOverheadBytes + length * runBytes))
+    out.push(seriesOfRuns(labels, runs))
+  }
+  return out
 }
 
 function readExemplars(

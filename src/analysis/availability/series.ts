@@ -13,7 +13,8 @@ export const availabilityMetrics = {
   scrapeCause: targetMetrics.cause,
   interval: targetMetrics.interval,
   formerName: checkMetrics.formerName,
-  /** These two tell the runs of a cron job. */
+  /** These three tell the runs of a cron job. */
+  deadline: checkMetrics.deadline,
   lastReport: checkMetrics.lastReport,
   lastSuccess: checkMetrics.lastSuccess,
 } as const

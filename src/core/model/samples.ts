@@ -4,6 +4,7 @@ import type { ReusedBuckets } from './bucket-pool.ts'
 import type { Histogram } from './histogram.ts'
 import type { Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
+import type { Runs } from './sample-runs.ts'
 
 /**
  * Samples of one series in columns, sorted by time. One object is reused for many series, so that nothing is allocated
@@ -190,6 +191,8 @@ export interface SeriesSet {
   readonly isInCreationOrder?: boolean
   /** Replaces the content of `into` by the samples of a series within the range of the query. */
   read(index: number, into: SampleColumns): void
+  /** A fast path for `readRuns` (sample-runs.ts). Null if it does not apply to this series. */
+  runs?(index: number, scratch: SampleColumns): Runs | null
   /** Frees the set's memory before its query ends. It must not be read afterwards. */
   close?(): void
 }

@@ -130,7 +130,8 @@ export function withPast(
 
     async samples(request, read) {
       const past = await readPast(request, read.signal)
-      const parts = await trialStorage.samples(request, read)
+      // Runs could not be joined with the past
+      const parts = await trialStorage.samples({ ...request, asRuns: false }, read)
       return [joinSamples(past, parts.flat())]
     },
 

@@ -111,7 +111,7 @@ type HistoryCalls = Readonly<{
   series: Call<QueryScope & SeriesRequest, SeriesResponse>
   /** Lists label names, or the values of one label. */
   labelTexts: Call<QueryScope & LabelRequest, LabelResponse>
-  samples: Call<RawRequest & Readonly<{ samplesMax: number }>, RawResponse<SeriesColumns>>
+  samples: Call<RawRequest & Readonly<{ samplesMax: number; asRuns?: boolean }>, RawResponse<SeriesColumns>>
   chunks: Call<RawRequest & Readonly<{ bytesMax: number }>, RawResponse<SeriesChunks>>
   /** Sets new external labels. */
   identify: Call<HistoryIdentity, null>

@@ -242,11 +242,13 @@ export class HistoryQueries {
 
   /** The samples of this server's series. Null if the storage has them all. */
   samples(
-    { samplesMax, ...query }: SamplesRequest & ReadQuery,
+    { samplesMax, asRuns = false, ...query }: SamplesRequest & ReadQuery,
     storage: LocalStorage,
     signal: Cancellation,
   ): Promise<OwnSeries<SeriesColumns> | null> {
-    return this.#readOwnSeries(query, (request) => this.#call('samples', { ...request, samplesMax }, signal, storage))
+    return this.#readOwnSeries(query, (request) =>
+      this.#call('samples', { ...request, samplesMax, asRuns }, signal, storage),
+    )
   }
 
   /** Like `samples`, as chunks. */

@@ -11,8 +11,10 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
 import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 import type { Labels } from '../../../core/model/labels.ts'
+import { runsOfSamples, type Runs } from '../../../core/model/sample-runs.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { SeriesChunks, SeriesColumns } from '../../shards/shared/operations.ts'
+import { seriesOfRuns } from '../../shards/shared/series-runs.ts'
 import { encodeChunks } from '../../tsdb/chunks/encode.ts'
 import type { HistorySelector, Reading } from '../query-access.ts'
 import { SeriesSamples } from '../series-samples.ts'
@@ -37,19 +39,33 @@ export function readSamples(
   request: CallRequest<'samples'>,
   deps: RawReadDependencies,
 ): Promise<RawResponse<SeriesColumns>> {
-  const { samplesMax } = request
+  const { samplesMax, asRuns = false } = request
   let count = 0
-  return readAndConvert(request, deps, (labels, { length, times, bits, histograms }) => {
-    count += length
+  return readAndConvert(request, deps, (labels, columns) => {
+    const series = asRuns ? seriesOfRuns(labels, rawRunsOf(columns)) : copyOf(labels, columns)
+    count += series.times.length
     if (count > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
-    return {
-      labels,
-      times: times.slice(0, length),
-      // Copied as bits, two words for each value, which preserves staleness markers
-      values: new Float64Array(bits.slice(0, length * 2).buffer),
-      histograms: histograms?.slice(0, length) ?? null,
-    }
+    return series
   })
+}
+
+function copyOf(labels: Labels, { length, times, bits, histograms }: SampleColumns): SeriesColumns {
+  return {
+    labels,
+    times: times.slice(0, length),
+    // Copied as bits, two words for each value, which preserves staleness markers
+    values: new Float64Array(bits.slice(0, length * 2).buffer),
+    histograms: histograms?.slice(0, length) ?? null,
+  }
+}
+
+/** Leaves out downsampled points, because a mean does not tell when the value has changed. */
+function rawRunsOf(columns: SampleColumns): Runs {
+  const { weights, length } = columns
+  if (weights === null) return runsOfSamples(columns)
+  const rawOf = (column: Float64Array): Float64Array => column.subarray(0, length).filter((_, i) => weights[i] === 1)
+  const times = rawOf(columns.times)
+  return runsOfSamples({ times, values: rawOf(columns.values), length: times.length })
 }
 
 /** Throws TOO_LARGE beyond `bytesMax`, unless that is 0. */

@@ -84,6 +84,8 @@ export type SamplesRequest = RangeRequest &
     samplesMax: number
     /** Set when the server reads for itself, such as to rebuild a log. The metrics then do not count as used. */
     isInternal?: boolean
+    /** Allows runs in place of samples (series-runs.ts). `samplesMax` then counts runs. */
+    asRuns?: boolean
   }>
 export type SeriesColumns = Readonly<{
   labels: Labels
@@ -92,6 +94,8 @@ export type SeriesColumns = Readonly<{
   histograms: readonly (Histogram | null)[] | null
   /** Undefined if no start time is known. */
   startTimes?: Float64Array
+  /** Set if each sample is the first of a run. */
+  runs?: Readonly<{ lastTimes: Float64Array; counts: Float64Array }>
 }>
 /** `bytesMax` 0 = no limit. */
 export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>

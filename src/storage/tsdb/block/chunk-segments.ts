@@ -10,7 +10,8 @@ import type { Steps } from '../../../core/base/steps.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { chunkEncoding, decodeChunk, isChunkEncoding } from '../chunks/decode.ts'
-import { decodeXorWithin } from '../chunks/xor.ts'
+import { isSteadyDense } from '../chunks/dense/decode.ts'
+import { decodeXorWithin, isSteadyXor } from '../chunks/xor.ts'
 import { corrupt, decodeAt, fileStart } from './corrupt.ts'
 import { FileWriter } from './file-writer.ts'
 import { type PageCache, PagedFile } from './pages.ts'
@@ -161,18 +162,46 @@ export class ChunkSegmentsReader {
   /** Like `read`, but appends the chunk's samples with times in [startMs, endMs] to `into`. */
   decode(ref: number, lastRef: number, startMs: number, endMs: number, into: SampleColumns): void {
     this.#load(ref, lastRef)
+    try {
+      this.#decodeLoaded(startMs, endMs, into)
+    } catch (thrown) {
+      this.#failAt(ref, thrown)
+    }
+  }
+
+  /**
+   * Like `decode` for a whole chunk, which begins at `minTime`. If all its samples have the same value and distance,
+   * appends only the first. Returns the number of samples that it has left out.
+   */
+  decodeUnlessSteady(ref: number, lastRef: number, minTime: number, into: SampleColumns): number {
+    this.#load(ref, lastRef)
     const { bytes, view } = this.#buffer
     try {
-      if (this.encoding === chunkEncoding.xor)
-        decodeXorWithin(bytes, view, this.#start, this.#end - this.#start, startMs, endMs, into)
-      else decodeChunk(this.encoding, bytes.subarray(this.#start, this.#end), startMs, endMs, into)
+      const isSteady =
+        this.encoding === chunkEncoding.xor
+          ? isSteadyXor(bytes, this.#start, this.#end)
+          : this.encoding === chunkEncoding.dense && isSteadyDense(bytes.subarray(this.#start, this.#end))
+      this.#decodeLoaded(minTime, isSteady ? minTime : Infinity, into)
+      // Both encodings begin with the number of samples
+      return isSteady ? view.getUint16(this.#start) - 1 : 0
     } catch (thrown) {
-      // Throws the error again, with the file and the offset
-      const { path } = this.#files[Math.floor(ref / refUnit)]!
-      decodeAt(path, ref % refUnit, () => {
-        throw thrown
-      })
+      return this.#failAt(ref, thrown)
     }
+  }
+
+  #decodeLoaded(startMs: number, endMs: number, into: SampleColumns): void {
+    const { bytes, view } = this.#buffer
+    if (this.encoding === chunkEncoding.xor)
+      decodeXorWithin(bytes, view, this.#start, this.#end - this.#start, startMs, endMs, into)
+    else decodeChunk(this.encoding, bytes.subarray(this.#start, this.#end), startMs, endMs, into)
+  }
+
+  /** Throws an error of a decoder again, with the chunk's file and offset. */
+  #failAt(ref: number, thrown: unknown): never {
+    const { path } = this.#files[Math.floor(ref / refUnit)]!
+    return decodeAt(path, ref % refUnit, () => {
+      throw thrown
+    })
   }
 
   /** Checks a chunk, and returns its size. Reads far ahead, because the caller checks all chunks in order. */

@@ -13,6 +13,7 @@ import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { type Matcher, matchersKey } from '../../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
+import { RunsBuilder, type Runs } from '../../../core/model/sample-runs.ts'
 import { lastWindowEnd, moveSample, nextWindowStart } from '../../../core/model/samples.ts'
 import type {
   SampleColumns,
@@ -362,6 +363,26 @@ export class BlockReader implements SeriesSource {
     return hasSummary
   }
 
+  /** The runs of a series without deletions in the closed range. Of a steady chunk, it decodes only one sample. */
+  readRuns(ref: number, startMs: number, endMs: number, scratch: SampleColumns): Runs {
+    this.index.series(ref, seriesEntry, startMs, endMs)
+    const { minTimes, maxTimes, chunkRefs, chunkCount } = seriesEntry
+    const lastRef = chunkRefs[chunkCount - 1]!
+    const builder = new RunsBuilder()
+    for (let i = 0; i < chunkCount; i++) {
+      const minTime = minTimes[i]!
+      const maxTime = maxTimes[i]!
+      scratch.clear()
+      let omitted = 0
+      if (minTime < startMs || maxTime > endMs) this.chunks.decode(chunkRefs[i]!, lastRef, startMs, endMs, scratch)
+      else omitted = this.chunks.decodeUnlessSteady(chunkRefs[i]!, lastRef, minTime, scratch)
+
+      if (omitted === 0) builder.addSamples(scratch)
+      else builder.add(minTime, maxTime, omitted + 1, scratch.values[0]!)
+    }
+    return builder.finish()
+  }
+
   /** Decodes the chunks [from, to) of the series that was read last. */
   #decodeChunks(from: number, to: number, startMs: number, endMs: number, into: SampleColumns): void {
     for (let i = from; i < to; i++)
@@ -541,6 +562,13 @@ export class BlockSeriesSet implements SeriesSet {
       return block.readSummary(ref, startMs, endMs, into, summaries)
     this.append(index, into)
     return false
+  }
+
+  runs(index: number, scratch: SampleColumns): Runs | null {
+    const block = this.#block
+    const ref = this.refs[index]!
+    if (block.isDamaged || block.tombstones.of(ref).length > 0) return null
+    return block.readRuns(ref, this.#range.startMs, this.#range.endMs, scratch)
   }
 
   /** Like `read`, but adds to what `into` holds. */

@@ -286,6 +286,27 @@ export function decodeXorWithin(
   if (into.startTimes !== null) into.startTimes.fill(0, lengthBefore, outIndex)
 }
 
+/**
+ * Whether all samples of a chunk have the same value and distance: only zero bits then follow the first distance. The
+ * chunk is the bytes [start, end).
+ */
+export function isSteadyXor(bytes: Uint8Array, start: number, end: number): boolean {
+  const count = (bytes[start]! << 8) | bytes[start + 1]!
+  const firstValue = afterVarint(bytes, start + headerBytes, end)
+  const codes = afterVarint(bytes, firstValue + Float64Array.BYTES_PER_ELEMENT, end)
+  // The second sample takes one bit, and each further one two
+  if (count < 2 || (end - codes) * 8 < 2 * count - 3) return false
+
+  for (let i = codes; i < end; i++) if (bytes[i] !== 0) return false
+  return true
+}
+
+function afterVarint(bytes: Uint8Array, start: number, end: number): number {
+  let last = start
+  while (last < end && bytes[last]! >= 128) last++
+  return last + 1
+}
+
 /** The number of zero bits from `position` on. Stops counting soon after `end`. */
 function countZeroBits(view: DataView, position: number, end: number): number {
   for (let wordPosition = position; ; wordPosition += 24) {

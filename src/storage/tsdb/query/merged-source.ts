@@ -11,6 +11,7 @@ import { peakReserver, type ReservePeak } from '../../../core/base/query-memory/
 import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Labels } from '../../../core/model/labels.ts'
+import { joinRuns, readRuns, type Runs } from '../../../core/model/sample-runs.ts'
 import { returnColumns, SampleColumns, takeColumns } from '../../../core/model/samples.ts'
 import type { SelectHints, SelectQuery, SeriesOutline, SeriesSet, SeriesSource } from '../../../core/model/samples.ts'
 import type { Head } from '../head/head.ts'
@@ -369,6 +370,14 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
     read: (index, into) => {
       const isRead = isSummarized && read(index, into, 'summaries')
       if (!isRead) read(index, into, 'samples')
+    },
+    runs: (index, columns) => {
+      const parts: Runs[] = []
+      for (let entry = first[index]!; ; entry = next[entry]!) {
+        const setIndex = findSetIndex(starts, entry)
+        parts.push(readRuns(sets[setIndex]!, entry - starts[setIndex]!, columns))
+        if (entry === last[index]!) return joinRuns(parts)
+      }
     },
     close: () => {
       if (scratch !== null) returnColumns(scratch)

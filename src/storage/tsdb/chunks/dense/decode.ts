@@ -33,8 +33,7 @@ export function decodeDense(chunk: Uint8Array, startMs: number, endMs: number, i
   decimals.open()
   if (input.remainingBits >= 8) throw damageError('bytes follow its end')
 
-  // A divisor of 0 says that all deltas equal `base`, which then is the interval between samples
-  const isRegular = times.hasDeltas && times.divisor === 0 && times.base > 0
+  const isRegular = hasRegularTimes()
   // Irregular times are decoded only until one is later than `endMs`
   const timeCount = isRegular ? count : times.decode(count, endMs)
   const from = countUpTo(Math.ceil(startMs) - 1, timeCount, isRegular)
@@ -55,6 +54,20 @@ export function decodeDense(chunk: Uint8Array, startMs: number, endMs: number, i
   if (into.histograms !== null) for (let i = into.length; i < end; i++) into.histograms[i] = null
   into.startTimes?.fill(0, into.length, end)
   into.length = end
+}
+
+/** Whether all samples of a chunk have the same value and distance. Reads only its header. Throws DECODE. */
+export function isSteadyDense(chunk: Uint8Array): boolean {
+  input.reset(chunk)
+  input.bits(sampleCountBits)
+  times.open()
+  const runCount = input.number()
+  return runCount === 1 && hasRegularTimes()
+}
+
+/** A divisor of 0 says that all deltas equal `base`, which then is the interval between samples. */
+function hasRegularTimes(): boolean {
+  return times.hasDeltas && times.divisor === 0 && times.base > 0
 }
 
 /** How many of the first `count` samples are not later than a time. */
