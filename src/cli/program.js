@@ -82,6 +82,7 @@ Monitor your machines:
   dismiss       say that what a blind spot misses is gone on purpose
   user          add, list, change and remove the people who may log in
   check         check the files of the configuration
+  export        write the dashboards and rules that were saved in the browser to files
   backup        save the configuration and all data
   restore       set up a machine from a backup
 
@@ -116,6 +117,7 @@ async function run() {
     return (await load('tool')).setup(command, args)
   if (command === 'user') return (await load('tool')).user(args)
   if (command === 'backup' || command === 'restore') return (await load('tool')).backup(command, args)
+  if (command === 'export') return (await load('tool')).exportSaved(args)
   if (command === 'join') return (await load('tool')).join(args)
   if (command === 'migrate') return (await load('tool')).migrate(args)
   if (command === 'completion') return (await load('tool')).completion(args, load)

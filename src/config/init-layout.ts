@@ -43,3 +43,6 @@ export const resultSuffix = '.result'
 /** The files with the passwords of the users, and with their rights. */
 export const webFileName = 'web.yml'
 export const accessFileName = 'access.yml'
+
+/** Where `promhive export` writes by default, beside the configuration. */
+export const exportDirectory = 'exported'

@@ -7,6 +7,7 @@ import { checkCommand, dismissCommand, statusCommand } from '../../src/cli/statu
 import { commandLine as amtoolCommands } from '../../src/cli/amtool/main.ts'
 import { commandLine as chaosCommand } from '../../src/cli/chaos/main.ts'
 import { completionCommand } from '../../src/cli/completion/command.ts'
+import { exportCommand } from '../../src/cli/export/command.ts'
 import { initCommand } from '../../src/cli/init/command.ts'
 import { joinCommand } from '../../src/cli/join/commands.ts'
 import { migrateCommand } from '../../src/cli/migrate/command.ts'
@@ -43,6 +44,7 @@ export function toolEntries(): Readonly<{ single: readonly Entry[]; families: re
     status: statusCommand(io),
     dismiss: dismissCommand(io),
     check: checkCommand(io, () => {}),
+    export: exportCommand(io, ended),
     backup: backupCommand(io, ended),
     restore: restoreCommand(io, ended),
     join: joinCommand(io),

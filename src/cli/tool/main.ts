@@ -44,6 +44,11 @@ export async function user(argv: readonly string[]): Promise<number> {
   return run((await import('../user/command.ts')).userCommand, argv)
 }
 
+/** Runs a command line of `promhive export`. */
+export async function exportSaved(argv: readonly string[]): Promise<number> {
+  return run((await import('../export/command.ts')).exportCommand, argv)
+}
+
 /** Runs a command line of `promhive backup` or `promhive restore`. */
 export async function backup(name: 'backup' | 'restore', argv: readonly string[]): Promise<number> {
   return run((await import('../backup/command.ts'))[`${name}Command`], argv)
@@ -71,6 +76,7 @@ export async function completion(
   const { addCommand, listCommand, removeCommand, rulesCommand } = await import('../add/command.ts')
   const { checkCommand, dismissCommand, statusCommand } = await import('../status/command.ts')
   const { backupCommand, restoreCommand } = await import('../backup/command.ts')
+  const { exportCommand } = await import('../export/command.ts')
   const { notifyCommand } = await import('../notify/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   const { userCommand } = await import('../user/command.ts')
@@ -86,6 +92,7 @@ export async function completion(
         status: statusCommand(io),
         dismiss: dismissCommand(io),
         check: checkCommand(io, setExitCode),
+        export: exportCommand(io, setExitCode),
         backup: backupCommand(io, setExitCode),
         restore: restoreCommand(io, setExitCode),
         user: userCommand(io),

@@ -2,14 +2,16 @@
 // the same remarks as the web pages. They come from the field `missing` of a dashboard or panel, which is '' if all
 // settings are applied.
 import { statSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { DashboardData, PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
+import { exportDirectory } from '../../../config/init-layout.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { dashboardOf } from '../../../web/dashboards/dashboard.ts'
 import { documentsOf, encodingProblem } from '../../../web/dashboards/documents.ts'
-import { dashboardFiles, decodeDashboardFile } from '../../../server/dashboard-files.ts'
+import { dashboardFiles, decodeDashboardFile, savedDirectory } from '../../../server/dashboard-files.ts'
+import type { Settings } from '../../../server/prometheus/settings.ts'
 import { expressionProblem } from './expression-problem.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
 import { expressionOfVariable } from './variable-query.ts'
@@ -44,6 +46,23 @@ export function checkDashboards(
 
   if (hasFailed) return exitCodes.failure
   return hasRemarks && lintFatal ? exitCodes.lint : exitCodes.success
+}
+
+/** For `promhive check`: the dashboards of --web.dashboards, the saved ones, and those of `promhive export`. */
+export function checkServerDashboards({ flags, configFile, dataDirectory, promql }: Settings, io: CheckIo): ExitCode {
+  const provisioned = flags['web.dashboards']
+  if (provisioned !== '' && !io.exists(provisioned)) {
+    io.printError(`FAILED: cannot find ${provisioned}, which --web.dashboards names`)
+    return exitCodes.failure
+  }
+
+  const exported = join(dirname(configFile), exportDirectory, 'dashboards')
+  const directories = [...new Set([provisioned, savedDirectory(dataDirectory), exported])].filter(
+    (directory) => directory !== '' && io.exists(directory) && dashboardFiles(directory)!.list().length > 0,
+  )
+  // The other results of that command are on standard error too, without empty lines
+  const print = (line: string): void => void (line !== '' && io.printError(line))
+  return checkDashboards(directories, { lintFatal: false, queryFeatures: promql }, { ...io, print })
 }
 
 function filesIn(directory: string): readonly string[] {

@@ -20,6 +20,7 @@ import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { notificationWarnings } from '../../notify/warnings.ts'
 import { checkAccess } from '../access.ts'
 import { scrapeFileProblems, unmarkedCheckWarnings } from './config.ts'
+import { checkServerDashboards } from './dashboards.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
 import { exposedSecretWarnings, restartAdvice, syntaxFindings } from './service-variables.ts'
 import { checkWebConfig } from './web-config.ts'
@@ -27,8 +28,9 @@ import { checkWebConfig } from './web-config.ts'
 /**
  * @param givenFlags flags of `promhive serve`. If there are none, those of the service are used, and this process takes
  * on its user.
- * @param isStrict also fails for time zones that tzdata lacks, and for invalid files of targets. These must not prevent
- * a reload or an upgrade. It also gives advice on notifications, which would be repeated in the log at each reload.
+ * @param isStrict also fails for time zones that tzdata lacks, and for invalid files of targets and dashboards. These
+ * must not prevent a reload or an upgrade. It also gives advice on notifications, which would be repeated in the log at
+ * each reload.
  */
 export async function checkService(
   givenFlags: readonly string[],
@@ -126,6 +128,8 @@ async function checkFiles(
     report(file, [...warnings, ...advice], variables.secretNames)
   }
 
+  const hasInvalidDashboards = isStrict && checkServerDashboards(settings, io) !== exitCodes.success
+
   const webFiles = distinctPaths(
     flags['web.config.file'],
     flags['alertmanager.web.config.file'],
@@ -134,7 +138,7 @@ async function checkFiles(
   const exitCode = checkWebConfig(webFiles, io)
   if (exitCode !== exitCodes.success) return exitCode
   const accessExitCode = checkAccess(distinctPaths(flags['web.access.file']), io)
-  return targetProblems.length > 0 ? exitCodes.failure : accessExitCode
+  return targetProblems.length > 0 || hasInvalidDashboards ? exitCodes.failure : accessExitCode
 }
 
 /** In a reload, systemd gives this process the current variables, and the server's process id as $MAINPID. */
