@@ -50,7 +50,7 @@ export const causeRange = '30m'
 
 export const range = (ms: number): string => printDuration(Math.max(1, Math.round(ms / 1000)) * 1000)
 const indented = (text: string): string => text.replaceAll(/^/gm, '  ')
-const bracketed = (text: string): string => `(\n${indented(text)}\n)`
+export const bracketed = (text: string): string => `(\n${indented(text)}\n)`
 
 /** The time over which failures are counted: five minutes, or less for a short `--down-after`. */
 export const windowMsOf = ({ downAfterMs, scrapeIntervalMs }: RuleSettings): number =>

@@ -1,4 +1,5 @@
 // All alerting rules that come with the program, except those about a hive.
+import { budgetRules } from './budgets.ts'
 import { checkRules, siteRules } from './checks.ts'
 import { machineRules, serviceRules } from './machines.ts'
 import { monitoringRules } from './monitoring.ts'
@@ -11,5 +12,6 @@ export const builtInRules = (settings: RuleSettings): readonly BuiltInRule[] => 
   ...monitoringRules,
   ...siteRules(settings),
   ...checkRules(settings),
+  ...budgetRules(settings),
   ...rulesOfServices(settings),
 ]
