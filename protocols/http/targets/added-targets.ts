@@ -41,6 +41,8 @@ export type TargetSettings = Readonly<{
   severity?: string
   /** The response time above which a check is slow, such as `500ms`. */
   slowAbove?: string
+  /** The share of 30 days that a check must be up, in percent, such as `99.9`. */
+  objective?: string
   /** How full a machine's disks may be, from 1 to 100. */
   diskPercent?: string
   /** How full its memory may be. */

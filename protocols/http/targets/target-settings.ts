@@ -9,7 +9,7 @@ export const thresholdNames = ['diskPercent', 'memoryPercent', 'cpuPercent'] as 
 
 const ofNetwork = ['downAfter', 'interval', 'timeout', 'severity', 'behind'] as const
 const ofExporters = [...ofNetwork, ...thresholdNames] as const
-const ofChecks = [...ofNetwork, 'slowAbove'] as const
+const ofChecks = [...ofNetwork, 'slowAbove', 'objective'] as const
 
 export const settingNames: readonly SettingName[] = [...ofChecks, ...thresholdNames]
 

@@ -38,6 +38,7 @@ export function addCommand(io: ToolIo): Command {
     .option('--timeout <duration>', 'how long a scrape or a check may take, default as its job')
     .option('--severity <severity>', 'of the alert for its failure: critical, warning or info')
     .option('--slow-above <duration>', 'response time above which a check alerts, such as 500ms')
+    .option('--objective <percent>', 'share of 30 days that a check must be up, such as 99.9')
     .option('--disk-percent <number>', "how full a machine's disks may be before it alerts")
     .option('--memory-percent <number>', "how full a machine's memory may be before it alerts")
     .option('--cpu-percent <number>', "how busy a machine's CPUs may be before it alerts")

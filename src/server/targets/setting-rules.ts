@@ -1,6 +1,7 @@
 // Finds the settings of a target that have no effect, because the built-in rule that reads them does not run.
 import type { AddedKind } from '../../../protocols/http/targets/added-targets.ts'
 import { flagOf, settingNames, type MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
+import { fastBurnAlert } from '../../config/built-in-rules/budgets.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { inSlices, type FilesContext } from './context.ts'
 import { loadInstalledRules } from './installed-rules.ts'
@@ -16,7 +17,7 @@ const failureRules: Readonly<Record<AddedKind, string>> = {
 }
 
 /** Matches the names of the series by which rules read settings. */
-const settingMetric = /\bpromhive_target_/
+const settingMetric = /\bpromhive_(target_|check_objective_)/
 
 export async function warningsOfSettings(
   settings: MonitoringSettings,
@@ -28,6 +29,7 @@ export async function warningsOfSettings(
     downAfter: failureRules[kind],
     severity: failureRules[kind],
     slowAbove: 'ResponseSlow',
+    objective: fastBurnAlert,
     diskPercent: 'DiskAlmostFull',
     memoryPercent: 'MemoryAlmostFull',
     cpuPercent: 'CpuBusy',
@@ -44,6 +46,8 @@ export async function warningsOfSettings(
 
     const [own] = namesakes
     const reason = own === undefined ? `the rule ${name} does not run` : `your rule ${name} in ${own.file} ignores it`
-    return `"${flagOf(setting)}" has no effect, because ${reason}. \`promhive rules ${name}\` prints one that uses it.`
+    // Reports show an objective without any rule
+    const lack = setting === 'objective' ? 'causes no page' : 'has no effect'
+    return `"${flagOf(setting)}" ${lack}, because ${reason}. \`promhive rules ${name}\` prints one that uses it.`
   })
 }

@@ -1,4 +1,5 @@
 // Checks the settings of a request, and converts them to the labels of a target and back.
+import { parseObjectivePercent } from '../../../protocols/http/objectives.ts'
 import type { AddedKind } from '../../../protocols/http/targets/added-targets.ts'
 import {
   flagOf,
@@ -9,6 +10,7 @@ import {
   type SettingName,
 } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
@@ -23,23 +25,20 @@ export const labelOfSetting: Readonly<Record<SettingName, string>> = {
 /** What a target gets from its job unless it has its own. */
 export type Timing = Readonly<{ intervalMs: number; timeoutMs: number }>
 
-/** `normalize` returns the text for the label, or null if the value is not what `description` says. */
-type Format = Readonly<{ description: string; normalize: (text: string) => string | null }>
+/** Returns the text for the label, or a problem that can follow the name of the setting. */
+type Format = (text: string) => Result<string>
 
-const durationFrom = (minMs: number, example: string): Format => ({
-  description: `a duration from ${printDuration(minMs)} to 1d, such as ${example}`,
-  normalize(text) {
+const durationFrom =
+  (minMs: number, example: string): Format =>
+  (text) => {
     const { ms, problem } = parseDuration(text)
-    return problem === null && ms >= minMs && ms <= dayMs ? printDuration(ms) : null
-  },
-})
+    if (problem === null && ms >= minMs && ms <= dayMs) return success(printDuration(ms))
+    return failure(`must be a duration from ${printDuration(minMs)} to 1d, such as ${example}`)
+  }
 
-const percentage: Format = {
-  description: 'a number from 1 to 100',
-  normalize(text) {
-    const percent = Number(/^(\d+(?:\.\d+)?) ?%?$/.exec(text)?.[1])
-    return percent >= 1 && percent <= 100 ? String(percent) : null
-  },
+const percentage: Format = (text) => {
+  const percent = Number(/^(\d+(?:\.\d+)?) ?%?$/.exec(text)?.[1])
+  return percent >= 1 && percent <= 100 ? success(String(percent)) : failure('must be a number from 1 to 100')
 }
 
 const formats: Readonly<Record<SettingName, Format>> = {
@@ -47,14 +46,18 @@ const formats: Readonly<Record<SettingName, Format>> = {
   interval: durationFrom(1_000, '1m'),
   timeout: durationFrom(10, '5s'),
   slowAbove: durationFrom(1, '500ms'),
-  severity: {
-    description: `one of ${severities.join(', ')}`,
-    normalize: (text) => severities.find((severity) => severity === text) ?? null,
+  objective(text) {
+    const { value: percent, problem } = parseObjectivePercent(text)
+    return problem === null ? success(String(percent)) : failure(problem)
   },
+  severity: (text) =>
+    severities.some((severity) => severity === text)
+      ? success(text)
+      : failure(`must be one of ${severities.join(', ')}`),
   diskPercent: percentage,
   memoryPercent: percentage,
   cpuPercent: percentage,
-  behind: { description: 'the name of a machine or a target', normalize: (text) => text || null },
+  behind: (text) => (text === '' ? failure('must be the name of a machine or a target') : success(text)),
 }
 
 const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
@@ -67,8 +70,8 @@ export function parseSettings(given: MonitoringSettings, kind: AddedKind): Monit
     if (!settingsByKind[kind].includes(name))
       throw refusal(`a target of the kind ${kind} has no setting "${flagOf(name)}"`)
 
-    const text = formats[name].normalize(given[name].trim())
-    if (text === null) throw refusal(`"${flagOf(name)}" must be ${formats[name].description}`)
+    const { value: text, problem } = formats[name](given[name].trim())
+    if (problem !== null) throw refusal(`"${flagOf(name)}" ${problem}`)
     settings[name] = text
   }
   return settings

@@ -128,6 +128,7 @@ const settingsMembers = {
   timeout: optionalText,
   severity: optionalText,
   slowAbove: optionalText,
+  objective: textOrNumber,
   diskPercent: textOrNumber,
   memoryPercent: textOrNumber,
   cpuPercent: textOrNumber,

@@ -33,6 +33,7 @@ export const emptyFields: Fields = {
   timeout: '',
   severity: '',
   slowAbove: '',
+  objective: '',
   diskPercent: '',
   memoryPercent: '',
   cpuPercent: '',

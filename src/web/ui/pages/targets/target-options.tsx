@@ -25,6 +25,7 @@ const optionTexts: Readonly<Record<Option, Readonly<{ label: string; placeholder
   timeout: { label: 'Timeout', placeholder: 'as its job, or such as 5s' },
   severity: { label: 'Severity of a failure' },
   slowAbove: { label: 'Is slow above', placeholder: 'such as 500ms' },
+  objective: { label: 'Objective for 30 days, in %', placeholder: 'such as 99.9' },
   diskPercent: { label: 'Disks may be full to, in %' },
   memoryPercent: { label: 'Memory may be full to, in %' },
   cpuPercent: { label: 'CPUs may be busy to, in %' },
