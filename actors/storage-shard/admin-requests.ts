@@ -359,7 +359,7 @@ function rewriteRequests({ blocks, compaction: { rewrites } }: WorkerState): Han
     },
     rewriteState: () => ({ body: rewrites.state }),
     expiringBlocks: () => ({ body: rewrites.expiring() }),
-    dropExpiredBlock: ({ ulid }) => ({ body: rewrites.dropExpired(ulid) }),
+    dropExpiredBlock: ({ ulid, ...options }) => ({ body: rewrites.dropExpired(ulid, options) }),
     // Arrivals are blocks from a join, backfill, import or restore, which retention rules spare until a delay has
     // passed. `announcement` says for how long the operator has been told of them. If it is null, this only lists them
     countArrivals: (announcement) => {

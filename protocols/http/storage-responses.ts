@@ -20,7 +20,12 @@ export type StorageData = Readonly<{
   /** The start of the oldest block or head on this disk; null without samples. */
   oldestMs: number | null
   /** 0 means no limit. A percentage is given in bytes. */
-  retention: Readonly<{ timeMs: number; sizeBytes: number }>
+  retention: Readonly<{
+    timeMs: number
+    sizeBytes: number
+    /** How long the series of availability are kept; absent unless that is longer than they would be anyway. */
+    availabilityMs?: number
+  }>
   /** Estimates; null if no samples arrive, and no block is recent. */
   forecast: StorageForecast | null
   /** One for each retention rule, and one for the other series, unless a rule matches all. */

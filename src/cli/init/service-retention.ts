@@ -28,7 +28,8 @@ export function serviceRetention(flags: ServeFlags, readFile: ReadFile): StatedR
 
   const path = flags['storage.retention.file']
   const rules = path === '' ? null : parseRetentionRules(readTextOrEmpty(path, readFile), { path }).rules
-  return retentionOf(storageOptionsOf(flags, readFile), rules ?? noRetentionRules)
+  const retention = retentionOf(storageOptionsOf(flags, readFile), rules ?? noRetentionRules)
+  return { ...retention, keepsAvailability: flags['storage.keep-availability'] }
 }
 
 /** '' if the file is missing or cannot be read. */

@@ -1,12 +1,13 @@
 // A joining machine may bring samples of its own into the hive. This checks beforehand which of them the hive's
 // retention would remove.
 import { resolve } from 'node:path'
-import { smallest } from '../../core/base/extremes.ts'
+import { largest, smallest } from '../../core/base/extremes.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import type { Disk } from '../../core/ports/disk.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
-import { removalWarnings, type StatedRetention } from '../../storage/retention/stated-retention.ts'
+import { readStatedRetention, removalWarnings, type StatedRetention } from '../../storage/retention/stated-retention.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
 import type { BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { serviceRetention } from '../init/service-retention.ts'
@@ -24,7 +25,7 @@ export type BroughtSamples = Readonly<{
 type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles }>
 
 export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: NodeService): BroughtSamples {
-  const metas = readableMetas(host.disk, files.locate(dataDirectoryOf(flags)))
+  const metas = blocksOfAllSeries(host.disk, files.locate(dataDirectoryOf(flags)))
   if (metas.length === 0) return { problem: null, warnings: [] }
 
   const sentFiles = [...fetched.files, ...fetched.outside.files]
@@ -42,6 +43,18 @@ export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: N
       (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,
     ),
   }
+}
+
+/**
+ * Leaves out the blocks that only the retention of availability has kept. The hive will keep them too, because that
+ * setting is shared state, which this machine brings along.
+ */
+function blocksOfAllSeries(disk: Disk, dataDirectory: string): BlockMeta[] {
+  const metas = readableMetas(disk, dataDirectory)
+  const own = readStatedRetention(disk, dataDirectory)
+  if (own?.keepsAvailability !== true || own.timeMs === 0) return metas
+  const newestMs = largest(metas.map(({ maxTime }) => maxTime))
+  return metas.filter(({ maxTime }) => newestMs - maxTime < own.timeMs)
 }
 
 /**

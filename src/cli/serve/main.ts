@@ -258,7 +258,7 @@ export async function serve(
     const socket = settings.flags['config.reload-socket']
     if (socket !== '') void listenForReloads(socket, reload, logger)
     if (checkRestart !== undefined) void stopRequests.listenForRestarts(settings.dataDirectory, checkRestart, logger)
-    if (isInstallation(settings, isStart)) void listenForBackups(settings.dataDirectory, server.admin, logger)
+    if (isInstallation(settings, isStart)) void listenForBackups(settings.dataDirectory, server, logger)
   }
 
   // A node also stops when it is fenced: a newer process of the same node has superseded it, or its hive has been

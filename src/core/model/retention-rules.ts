@@ -11,6 +11,8 @@ export type RetentionRule = Readonly<{
   matchers: readonly Matcher[]
   /** How long the samples of these series are kept. */
   timeMs: number
+  /** Set if the server has added the rule (retention/extension.ts). It may exceed the general retention. */
+  isExtension?: true
 }>
 
 export type RetentionRules = Readonly<{

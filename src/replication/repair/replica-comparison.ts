@@ -102,7 +102,7 @@ export class ReplicaComparison {
    */
   #cutoffsOf({ cutoffs = [] }: ReplicaSummary): Cutoffs {
     const hasRules = currentNodes(this.#deps.membership.table).some((node) => node.retentionRules !== undefined)
-    return hasRules ? cutoffs : []
+    return hasRules || this.#deps.workers.blockOptions.extension !== undefined ? cutoffs : []
   }
 
   /** Runs an operation on a replica that has reached the end of the log. */

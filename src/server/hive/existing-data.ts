@@ -156,7 +156,8 @@ function warnOfRetention({ settings, loaded, deps }: StartingNode): void {
   if (metas.length === 0) return
 
   const addedSamples = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs: deps.clock.nowMs() }
-  const retention = retentionOf(loaded.config.storage, loaded.retention)
+  const keepsAvailability = settings.flags['storage.keep-availability']
+  const retention = { ...retentionOf(loaded.config.storage, loaded.retention), keepsAvailability }
   for (const warning of removalWarnings(retention, addedSamples))
     deps.logger.warn({}, `This node brings samples of its own into the hive. ${warning}`)
 }

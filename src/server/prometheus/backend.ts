@@ -35,6 +35,8 @@ import { changedTargets } from '../targets/changed-targets.ts'
 import type { TargetEditingDependencies } from '../targets/api-editor.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
 import { maintenanceBackend, type MaintenanceDependencies } from '../maintenance/backend.ts'
+import type { AvailabilityRetention } from '../storage/availability-retention.ts'
+import { withExtension } from '../../core/model/retention/extension.ts'
 import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
@@ -72,6 +74,7 @@ export type BackendDependencies = ReadDependencies &
     blindSpots: () => ApiBackend['blindSpots']
     knownTargets: () => TargetLookup
     cron: ApiBackend['cron']
+    keptAvailability: AvailabilityRetention
     annotations: ApiBackend['annotations']
     /** The record of which metrics queries have used. */
     useRecorder: () => MetricUseDependencies['recorder']
@@ -122,6 +125,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     diagnose: (request, signal) => diagnoseQuery(deps, request, signal),
     incidents: incidentsBackend(deps, series),
     maintenance: maintenanceBackend(deps, series),
+    keptAvailability: deps.keptAvailability,
     blindSpots: {
       list: (scope) => deps.blindSpots().list(scope),
       dismiss: (id, scope) => deps.blindSpots().dismiss(id, scope),
@@ -201,7 +205,12 @@ function cardinalityBackend(
       endpoints: () => deps.loaded().config.remoteWrite,
       // A server with a bucket cannot have retention rules
       retentionMs: () => (deps.settings.hasHistory ? null : deps.storage().settings.blocks.retentionMs),
-      retentionRules: () => deps.loaded().retention?.rules ?? [],
+      retentionRules() {
+        const { blocks } = deps.storage().settings
+        const ofOthers = { match: '', matchers: [], timeMs: blocks.retentionMs || Infinity }
+        const rules = withExtension(deps.loaded().retention?.rules ?? [], blocks)
+        return rules.some(({ isExtension }) => isExtension) ? [...rules, ofOthers] : rules
+      },
       dashboards,
       sizes,
     })

@@ -117,10 +117,12 @@ export class Server {
   /** The API of incidents, for the port of the embedded Alertmanager. */
   #incidentRoutes: readonly Route[] = []
   #api: PrometheusApi | null = null
-  /** Null without --storage.retention.file. */
+  /** Null until the server listens. */
   #retentionNotices: RetentionNotices | null = null
   /** Records marked silences as maintenance windows; null without an embedded Alertmanager. */
   #silenceRecorder: SilenceRecorder | null = null
+  /** The configuration whose settings the storage has. */
+  #appliedFiles: Loaded
   #deletedSeries: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
   /** Warnings about mistakes in the setup of a hive; null outside a hive. */
@@ -130,6 +132,7 @@ export class Server {
     this.#settings = settings
     this.#logger = logger
     this.#deps = deps
+    this.#appliedFiles = deps.loaded
     this.#shared = createSharedParts(settings, logger, deps)
 
     const { clock, metrics } = this.#shared
@@ -170,6 +173,10 @@ export class Server {
     return requireOpened(this.#opened).admin
   }
 
+  get keptAvailability(): SharedParts['keptAvailability'] {
+    return this.#shared.keptAvailability
+  }
+
   /** Starts to listen. Until `start` has completed, requests get the response that the server is starting. */
   async listen(): Promise<void> {
     const logger = this.#logger
@@ -194,14 +201,13 @@ export class Server {
     const createBackend = this.#deps.trial?.backend ?? apiBackend
     const backend = createBackend(this.#backendDependencies())
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
-    if (this.#settings.retentionFile !== '')
-      this.#retentionNotices = new RetentionNotices({
-        clock: this.#shared.clock,
-        logger,
-        notifications: this.#shared.notifications,
-        status: () => requireOpened(this.#opened).storage.retentionRules.status(),
-        usage: (signal) => backend.storage.usage(signal),
-      })
+    this.#retentionNotices = new RetentionNotices({
+      clock: this.#shared.clock,
+      logger,
+      notifications: this.#shared.notifications,
+      status: () => requireOpened(this.#opened).storage.retentionRules.status(),
+      usage: this.#settings.retentionFile === '' ? null : (signal) => backend.storage.usage(signal),
+    })
 
     this.#api = await startApi(apiOptions(this.#settings, this.#shared.random), backend, {
       clock: this.#shared.clock,
@@ -246,6 +252,11 @@ export class Server {
     await this.#shared.documents.start()
     this.#followSavedGroups()
     await this.#configuration.apply()
+    await this.#shared.keptAvailability.start({
+      settings: () => storage.settings,
+      configure: () => this.#configureStorage(this.#appliedFiles),
+      sharesState: () => roles.registry.isMember,
+    })
     // Restores which sender of each HA pair the remote-write receiver had elected
     if (flags['web.remote-write-receiver.replica-label'].length > 0) {
       const ports = { disk: this.#shared.outside.disk, clock: this.#shared.clock, logger: this.#logger }
@@ -475,6 +486,7 @@ export class Server {
     member?.hive.membership.configure(sharedChecksumOf(effective, this.#settings))
     setLogLevel(files.config.logLevel || this.#settings.logLevel)
 
+    this.#appliedFiles = files
     if (!this.#settings.flags.agent) this.#recordRetention(files)
 
     // True at the start, when the storage has just been opened with these settings
@@ -484,8 +496,14 @@ export class Server {
     if (before.config.storage.exemplarsMax !== exemplarsMax && this.#settings.features.has('exemplar-storage')) {
       await storage.workers.resizeExemplars(Math.max(0, exemplarsMax))
     }
-    await storage.configure(storageSettings(this.#settings, files))
-    this.#retentionNotices?.reloaded()
+    await this.#configureStorage(files)
+  }
+
+  async #configureStorage(files: Loaded): Promise<void> {
+    const { storage } = requireOpened(this.#opened)
+    if (!this.#settings.flags.agent) this.#recordRetention(files)
+    await storage.configure(storageSettings(this.#settings, files, this.#shared.keptAvailability.extension))
+    if (this.#state === 'ready') this.#retentionNotices?.reloaded()
   }
 
   /** Records the retention in the data directory, for tools that work on it. */
@@ -493,7 +511,8 @@ export class Server {
     const { dataDirectory, hasHistory } = this.#settings
     // With a bucket, the retention removes only local blocks that have been uploaded
     const recordedRetention = hasHistory ? unlimitedRetention : retentionOf(config.storage, retention)
-    stateRetention(this.#shared.outside.disk, dataDirectory, recordedRetention, this.#logger)
+    const keepsAvailability = this.#shared.keptAvailability.extension !== undefined
+    stateRetention(this.#shared.outside.disk, dataDirectory, { ...recordedRetention, keepsAvailability }, this.#logger)
   }
 
   async #followMonitors(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -633,6 +652,7 @@ export class Server {
       documents: this.#shared.documents,
       incidents: this.#shared.incidents,
       maintenance: this.#shared.maintenance,
+      keptAvailability: this.#shared.keptAvailability,
       sharesState: () => requireOpened(this.#opened).roles.registry.isMember,
       logger: this.#logger,
       lastConfigMs: () => configuration.appliedMs,

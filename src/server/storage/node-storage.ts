@@ -8,6 +8,7 @@ import { dayMs } from '../../core/base/time/units.ts'
 import type { Compute } from '../../core/ports/compute.ts'
 import { printLabels } from '../../core/model/labels.ts'
 import type { RetentionRules } from '../../core/model/retention-rules.ts'
+import { blockRetentionMs, type RetentionExtension } from '../../core/model/retention/extension.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
@@ -129,6 +130,7 @@ function readRules(path: string): RetentionRules | null {
 export function storageSettings(
   { flags, features }: Settings,
   { config, seriesLimits, retention }: Loaded,
+  extension?: RetentionExtension,
 ): StorageSettings {
   const {
     retentionTimeMs,
@@ -139,12 +141,11 @@ export function storageSettings(
     floatChunkEncoding,
   } = config.storage
   const defaultFloatEncoding = features.has('xor2-encoding') || features.has('st-storage') ? 'xor2' : 'xor'
+  const general = { retentionMs: retentionTimeMs, retentionBytes: retentionSizeBytes, retentionPercentage, extension }
   return {
     blocks: {
-      retentionMs: retentionTimeMs,
-      retentionBytes: retentionSizeBytes,
-      retentionPercentage,
-      maxBlockMs: maxBlockMs(flags, retentionTimeMs),
+      ...general,
+      maxBlockMs: maxBlockMs(flags, blockRetentionMs(general)),
       mergeOverlapping: flags['storage.tsdb.allow-overlapping-compaction'],
       // The file in which a sidecar lists its uploads, for which compaction waits; '' for none. With
       // --storage.whole-blocks.path, the sidecar uploads copies of the blocks, so compaction need not wait

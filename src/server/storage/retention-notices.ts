@@ -20,7 +20,8 @@ export type RetentionNoticesDependencies = Readonly<{
   logger: Logger
   notifications: Notifications
   status: Storage['retentionRules']['status']
-  usage: (signal: Cancellation) => Promise<Pick<StorageData, 'rules' | 'rulesStatus'>>
+  /** Null without --storage.retention.file, whose rules alone have effects to measure. */
+  usage: ((signal: Cancellation) => Promise<Pick<StorageData, 'rules' | 'rulesStatus'>>) | null
 }>
 
 type Notice = Readonly<{ text: string; details: readonly string[]; manual: ManualTopic }>
@@ -79,6 +80,7 @@ export class RetentionNotices {
 
   async #measure(): Promise<void> {
     const { usage, clock, logger } = this.#deps
+    if (usage === null) return
     const reloadsBefore = this.#reloadCount
     this.#isMeasuring = true
     const data = await usage(new Cancel()).catch((thrown: unknown) => {

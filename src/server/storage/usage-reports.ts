@@ -29,6 +29,7 @@ import {
   type RetentionRule,
   type RetentionRules,
 } from '../../core/model/retention-rules.ts'
+import { withExtension } from '../../core/model/retention/extension.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { reserveBytes, spareBytes } from '../../core/ports/disk-reserve.ts'
 import type { Disk, DiskSpace } from '../../core/ports/disk.ts'
@@ -93,7 +94,8 @@ export class UsageReports {
     const periods = periodsOf(blocks)
     const oldestMs = Math.min(headFromMs, periods[0]?.startMs ?? Infinity)
     const { retentionRules } = storage.settings
-    const status = storage.retentionRules.status()
+    const status = retentionRules === undefined ? null : storage.retentionRules.status()
+    const { extension } = storage.settings.blocks
     return {
       nowMs: facts.nowMs,
       isInHive: storage.hive !== null,
@@ -101,9 +103,14 @@ export class UsageReports {
       disk: space && diskFullness(space),
       directory,
       oldestMs: oldestMs === Infinity ? null : oldestMs,
-      retention: { timeMs: facts.policy.generalMs, sizeBytes: facts.sizeBytes },
+      retention: {
+        timeMs: facts.policy.generalMs,
+        sizeBytes: facts.sizeBytes,
+        ...(facts.policy.rules.some(({ isExtension }) => isExtension) && { availabilityMs: extension!.timeMs }),
+      },
       forecast: forecast(facts),
-      rules: previewRules(facts),
+      // Without a file, the only rule is that of the extension, which `retention` shows
+      rules: retentionRules === undefined ? previewRules(facts).slice(-1) : previewRules(facts),
       rulesStatus: status && { ...status, warnings: [...fileWarnings(), ...(await this.#warnings(facts, signal))] },
       rulesText: retentionRules === undefined ? null : printRetentionRules(retentionRules),
       periods: coarsened(periods, periodsMax),
@@ -172,9 +179,9 @@ export class UsageReports {
 
     const longestMs = largest([retentionMs, ...uploaded.rules.map(({ timeMs }) => timeMs)])
     const generalMs = retentionMs === 0 ? 0 : longestMs
-    const policy = { ...this.#policyWith(uploaded), generalMs }
+    const policy = this.#policyWith(uploaded, generalMs)
     const { facts: presentFacts } = await this.#sharedMeasurement()
-    const stored = await reserving(signal, (reservation) => this.#measureByRule(uploaded.rules, reservation))
+    const stored = await reserving(signal, (reservation) => this.#measureByRule(policy.rules, reservation))
     const facts = { ...presentFacts, policy, stored }
     return {
       nowMs,
@@ -193,7 +200,10 @@ export class UsageReports {
   }
 
   /** The policy that would apply if the server's file had these rules from now on. */
-  #policyWith({ rules, delayMs }: RetentionRules): RetentionPolicy {
+  #policyWith(
+    { rules, delayMs }: RetentionRules,
+    generalMs = this.#deps.storage.settings.blocks.retentionMs,
+  ): RetentionPolicy {
     const { storage, clock, maxBlockMs } = this.#deps
     // A sample is removed only if each of these sets of rules removes it. The last set is that of the server's file,
     // and the others are the rules that it replaces
@@ -212,13 +222,13 @@ export class UsageReports {
     }
 
     return {
-      generalMs: storage.settings.blocks.retentionMs,
-      rules,
+      generalMs,
+      rules: withExtension(rules, { ...storage.settings.blocks, retentionMs: generalMs }),
       // These rules apply too, until the delay ends
       earlier: isHeld ? keepEverything : ruleSets,
       delayEndMs: delayEndMsFor(status?.waiting?.untilMs),
       arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: delayEndMsFor(arrival.untilMs) })),
-      blockLengthsFor: (generalMs) => blockRanges(storage.chunkRangeMs, maxBlockMs(generalMs)),
+      blockLengthsFor: (keptMs) => blockRanges(storage.chunkRangeMs, maxBlockMs(keptMs)),
     }
   }
 
@@ -228,13 +238,15 @@ export class UsageReports {
    */
   async #warnings(facts: ForecastFacts, signal: Cancellation): Promise<string[]> {
     const { windowWarnings, hasSeries } = this.#deps
-    const { rules } = facts.policy
+    const rules = facts.policy.rules.filter(({ isExtension }) => !isExtension)
+    if (rules.length === 0) return []
+    const stored = rules.length === facts.policy.rules.length ? facts.stored : await this.#measureByRule(rules, signal)
     const sources: IdleRuleSources = {
       measure: (otherRules) => this.#measureByRule(otherRules),
       hasSeries: (matchers, sinceMs) => hasSeries(matchers, signal, sinceMs),
     }
-    const idle = await idleRuleWarnings(rules, facts.stored, sources)
-    const silent = await silentRuleWarnings(rules, facts, sources)
+    const idle = await idleRuleWarnings(rules, stored, sources)
+    const silent = await silentRuleWarnings(rules, { stored, nowMs: facts.nowMs }, sources)
     return [...idle, ...silent, ...windowWarnings(rules)]
   }
 

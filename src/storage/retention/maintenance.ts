@@ -6,6 +6,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { blockRetentionMs } from '../../core/model/retention/extension.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { planRetention, retentionBytes, type RetentionLimits } from '../tsdb/compact/plan.ts'
@@ -221,6 +222,7 @@ export class Maintenance {
     await rules.run({
       newestMs: Math.min(this.#retentionTimeMs(responses), newestEndMs(this.#blocks)),
       isClockDoubted: this.#isRetentionPaused || this.#isClockDoubted,
+      waitsAfterRestore: this.restoreWait !== null,
       uncopied,
       hasArrivals: responses.some(({ hasArrivals }) => hasArrivals),
     })
@@ -301,9 +303,10 @@ export class Maintenance {
     // With a bucket, the retention removes only blocks that have been uploaded
     const waitsAfterRestore = this.#restoredRetention.check(this.shipping === null ? retentionMs : 0)
     const expiresByTime = retentionMs > 0 && !hasJumped && !this.#isClockDoubted && !waitsAfterRestore
+    const blocksKeptMs = blockRetentionMs(settings.blocks)
     const limits = {
       // 0 means no limit
-      retentionMs: expiresByTime ? retentionMs : 0,
+      retentionMs: expiresByTime ? blocksKeptMs : 0,
       nowMs,
       maxBytes,
       headBytes,
@@ -312,7 +315,9 @@ export class Maintenance {
 
     if (this.#logRetention !== undefined) {
       const newestMs = largest(responses.flatMap(({ heads }) => heads.map((head) => head.newestMs)))
-      await this.#logRetention.run(newestMs, this.#logRoom(blocks, limits))
+      // The blocks of an extension must not take the room of the log
+      const generalLimits = { ...limits, retentionMs: expiresByTime ? retentionMs : 0 }
+      await this.#logRetention.run(newestMs, this.#logRoom(blocks, generalLimits))
     }
 
     // With a bucket, only a part of the blocks beyond the limits may be removed now
@@ -339,7 +344,7 @@ export class Maintenance {
     const removed = new Set(expiring.map(({ ulid }) => ulid))
     const removedBlocks = blocks.filter(({ meta }) => removed.has(meta.ulid))
 
-    const byTimeMs = expiresByTime ? Math.min(nowMs, newestEndMs(blocks)) - retentionMs : -Infinity
+    const byTimeMs = expiresByTime ? Math.min(nowMs, newestEndMs(blocks)) - blocksKeptMs : -Infinity
     const expiredBeforeMs = Math.max(byTimeMs, plan.roomFromMs, newestEndMs(removedBlocks))
     // Recorded losses end when their time has expired. With a bucket, samples beyond the retention are still needed, so
     // only the losses of removed blocks end

@@ -3,7 +3,7 @@
 import { messageOf } from '../../core/base/errors.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
-import { count, flag, list, object, text } from '../../core/base/shape.ts'
+import { count, flag, list, object, text, withDefault } from '../../core/base/shape.ts'
 import { printUtcDate } from '../../core/base/time/text.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { noRetentionRules } from '../../core/model/retention-rules.ts'
@@ -20,6 +20,8 @@ export type StatedRetention = Readonly<{
   rules: readonly RetentionRuleData[]
   /** How long the rules leave newly added blocks alone. */
   delayMs: number
+  /** Whether the series of availability are kept beyond `timeMs`. Default: no. */
+  keepsAvailability?: boolean
 }>
 
 /** The time of the oldest sample that a command adds, and the present time. */
@@ -31,6 +33,7 @@ const format: StateFormat<StatedRetention> = {
     hasSizeLimit: flag,
     rules: list(object({ match: text, timeMs: count })),
     delayMs: count,
+    keepsAvailability: withDefault(flag, false),
   }),
 }
 
@@ -58,9 +61,9 @@ export function writeRetentionFile(disk: Disk, path: string, retention: StatedRe
 
 /** Never throws, because a server must also start on a full disk. */
 export function stateRetention(disk: Disk, dataDirectory: string, retention: StatedRetention, logger: Logger): void {
-  const { timeMs, hasSizeLimit, delayMs } = retention
+  const { timeMs, hasSizeLimit, delayMs, keepsAvailability = false } = retention
   const rules = retention.rules.map((rule) => ({ match: rule.match, timeMs: rule.timeMs }))
-  const record = { timeMs, hasSizeLimit, rules, delayMs }
+  const record = { timeMs, hasSizeLimit, rules, delayMs, keepsAvailability }
   try {
     if (JSON.stringify(readStatedRetention(disk, dataDirectory)) !== JSON.stringify(record))
       writeRetentionFile(disk, statedRetentionPath(dataDirectory), record)
@@ -78,10 +81,11 @@ export function removalWarnings(
   const { timeMs, hasSizeLimit, rules, delayMs } = retention
   const warnings: string[] = []
   const hasTimeLimit = timeMs > 0
+  const exception = retention.keepsAvailability ? ', except those of availability' : ''
   if (hasTimeLimit && oldestMs < nowMs - timeMs)
     warnings.push(
       `The ${owner}'s retention is ${printDuration(timeMs)}, so it removes the samples from before ` +
-        `${printUtcDate(nowMs - timeMs)} without a delay. To keep them, raise the retention first.`,
+        `${printUtcDate(nowMs - timeMs)} without a delay${exception}. To keep them, raise the retention first.`,
     )
   if (hasSizeLimit)
     warnings.push(

@@ -22,6 +22,7 @@ import { ReceiverAppender } from '../receiving/receiver-appender.ts'
 import { SavedDocuments } from '../saved-documents.ts'
 import type { Settings } from '../settings.ts'
 import type { HiveNode } from '../../hive/open.ts'
+import { AvailabilityRetention } from '../../storage/availability-retention.ts'
 import type { OpeningStorage } from '../../storage/node-storage.ts'
 import type { Tracing } from '../../tracing/tracing.ts'
 import { openTracing } from '../../open-tracing.ts'
@@ -82,6 +83,8 @@ export type SharedParts = Readonly<{
   incidents: Incidents
   /** The times in which downtime counts as maintenance. */
   maintenance: MaintenanceStore
+  /** Whether the series of availability are kept for 400 days. */
+  keptAvailability: AvailabilityRetention
   tracing: Tracing
   /** The notices in the web application, not the notifications of alerts. */
   notifications: Notifications
@@ -145,6 +148,7 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
     documents,
     incidents,
     maintenance,
+    keptAvailability: new AvailabilityRetention(settings, { disk, clock, logger }),
     tracing,
     notifications,
     teamRules,

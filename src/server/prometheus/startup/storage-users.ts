@@ -93,7 +93,11 @@ export function createRoles(context: StorageContext, history: ServerHistory | nu
     watcher: nodeWatcher(),
     environment: process.env,
     scopeLabel: context.scopeLabel,
-    sharedStates: [context.maintenance.records, ...(context.access === null ? [] : [context.access.signOuts.records])],
+    sharedStates: [
+      context.maintenance.records,
+      context.keptAvailability.records,
+      ...(context.access === null ? [] : [context.access.signOuts.records]),
+    ],
     hostname: hostname(),
     metrics,
     logger,

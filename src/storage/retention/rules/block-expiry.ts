@@ -4,6 +4,7 @@
 import type { RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
+import { printUtcMinutes } from '../../../core/base/time/text.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { removeBlocks } from '../../bucket/blocks/remove.ts'
 import type { StorageWorkers } from '../../shards/main/workers.ts'
@@ -27,6 +28,8 @@ export type BlockExpiryDependencies = Readonly<{
   driver: RewriteDriver
   /** Why the members of the hive no longer agree on the rules; null if they do. */
   disagreement: () => Promise<string | null>
+  /** Only an extension keeps samples from before this time; -Infinity if there is none. */
+  generalCutoffMs: () => number
 }>
 
 const notUploaded: RewriteHold = { reason: 'sidecar', why: 'a Thanos sidecar has yet to upload the block' }
@@ -94,7 +97,10 @@ export class BlockExpiry implements RewritePlan {
   }
 
   async noteOutcome(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> {
-    if (outcome.kind === 'held') return
+    if (outcome.kind === 'held') {
+      if (outcome.hold.reason === 'space') await this.#giveUpExtension(meta)
+      return
+    }
     // The rules keep none of the block's samples, so the whole block is removed
     if (outcome.kind === 'expired') {
       const isGone = await this.#dropBlock(meta)
@@ -108,12 +114,28 @@ export class BlockExpiry implements RewritePlan {
     this.#removed.bytes += Math.max(0, outcome.freed.bytes)
   }
 
-  /** Returns whether the block is gone. */
-  async #dropBlock(meta: BlockMeta): Promise<boolean> {
+  /**
+   * The general retention must free a full disk, as it does without an extension. So a block that is past it, and for
+   * whose rewrite there is no room, goes whole. That makes room for the next rewrite.
+   */
+  async #giveUpExtension(meta: BlockMeta): Promise<void> {
+    if (meta.maxTime > this.#deps.generalCutoffMs()) return
+    const isGone = await this.#dropBlock(meta, { isForced: true })
+    if (!isGone) return
+
+    this.#pending.delete(meta.ulid)
+    this.#deps.logger.warn(
+      { block: meta.ulid, from: printUtcMinutes(meta.minTime), until: printUtcMinutes(meta.maxTime) },
+      'The disk is too full to rewrite an expired block, so its series of availability were removed too',
+    )
+  }
+
+  /** Returns whether the block is gone. Unless `isForced`, it stays if it has samples that have not expired. */
+  async #dropBlock(meta: BlockMeta, { isForced = false } = {}): Promise<boolean> {
     const { workers, logger, disk, options } = this.#deps
     const { ulid } = meta
     const drop = async (): Promise<void> => {
-      const dropped = await workers.requestAll(operations.dropExpiredBlock, { ulid })
+      const dropped = await workers.requestAll(operations.dropExpiredBlock, { ulid, isForced })
       if (!dropped.includes(true)) throw new PromhiveError('UNAVAILABLE', `cannot remove block ${ulid} now`)
     }
 

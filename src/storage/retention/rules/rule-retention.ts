@@ -7,7 +7,9 @@ import type { StatedRules } from '../../../../protocols/bus/cluster-table.ts'
 import type { RetentionHold, RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
+import { blockRetentionMs, outlastsGeneral, withExtension } from '../../../core/model/retention/extension.ts'
 import {
+  keepEverything,
   noRetentionRules,
   rulesKey,
   type RetentionRule,
@@ -47,13 +49,15 @@ export type RetentionRound = Readonly<{
   /** The time from which retention counts back; -Infinity without blocks. */
   newestMs: number
   isClockDoubted: boolean
+  /** Whether the general retention removes nothing yet, because it is shorter than that of a restored backup. */
+  waitsAfterRestore: boolean
   /** The blocks from which copies for another program have yet to be written. */
   uncopied: ReadonlySet<string>
   /** Whether blocks wait for the delay, because they have arrived from elsewhere. */
   hasArrivals: boolean
 }>
 
-export type RuleRetentionDependencies = Omit<BlockExpiryDependencies, 'workers' | 'disagreement'> &
+export type RuleRetentionDependencies = Omit<BlockExpiryDependencies, 'workers' | 'disagreement' | 'generalCutoffMs'> &
   Readonly<{
     options: Readonly<{ chunkRangeMs: number }>
     clock: Clock
@@ -79,6 +83,8 @@ export class RuleRetention {
   #fileProblem: string | null = null
   /** What the workers have been sent, as JSON. */
   #sentOptionsJson: string
+  /** Whether the workers may have cutoffs of the file's rules, and not only those of an extension. */
+  #mayWorkersApplyRules = false
 
   /** @param settings the settings with which the workers were started. */
   constructor(deps: RuleRetentionDependencies, settings: RuleSettings) {
@@ -86,15 +92,22 @@ export class RuleRetention {
     this.#settings = settings
     this.#delay = new RuleDelay({ ...deps, dataDirectory: deps.options.dataDirectory, hive: deps.hive?.id ?? '' })
     this.#arrivals = new ArrivalDelay(deps)
-    this.#expiry = new BlockExpiry({ ...deps, disagreement: () => this.#disagreement() })
+    this.#expiry = new BlockExpiry({
+      ...deps,
+      disagreement: () => this.#disagreement(),
+      generalCutoffMs: () => this.#generalCutoffMs(),
+    })
     this.#sentOptionsJson = JSON.stringify(this.#blockOptions())
     this.#adoptRules()
   }
 
-  /** Null without --storage.retention.file. It has no warnings, because the storage alone cannot compute these. */
+  /**
+   * Null without --storage.retention.file or an extension. It has no warnings, because the storage alone cannot compute
+   * these.
+   */
   status(): Omit<RetentionRulesStatus, 'warnings'> | null {
-    const { retentionRules } = this.#settings
-    if (retentionRules === undefined) return null
+    if (this.#settings.retentionRules === undefined && !outlastsGeneral(this.#settings.blocks)) return null
+    const { retentionRules = { ...noRetentionRules, file: '' } } = this.#settings
 
     const describe = (rules: readonly RetentionRule[]) => rules.map(({ match, timeMs }) => ({ match, timeMs }))
     const { rules, delayMs, file } = retentionRules
@@ -245,20 +258,40 @@ export class RuleRetention {
     return isSame ? null : `${loaded.file} differs from the loaded rules. Reload, and check that the reload succeeds`
   }
 
-  /** Null if the rules do not act. */
-  #currentCutoffs(): Cutoffs | null {
-    if (this.#lastRound === null || this.#hold !== null || this.#rules.rules.length === 0) return null
-    const { newestMs } = this.#lastRound
-    const { retentionMs } = this.#settings.blocks
+  get #doRulesAct(): boolean {
+    return this.#hold === null && this.#rules.rules.length > 0
+  }
 
-    const cutoffOf = ({ matchers, timeMs }: RetentionRule) => {
-      // A rule that is not shorter than the general retention needs no cutoff: whole blocks expire without a rewrite
-      if (retentionMs > 0 && timeMs >= retentionMs) return { matchers, fromMs: -Infinity }
-      // A cutoff advances in steps, so that blocks are not rewritten for every few samples
-      const stepMs = cutoffStepMs(timeMs, this.#deps.options.chunkRangeMs)
-      return { matchers, fromMs: Math.floor((newestMs - timeMs) / stepMs) * stepMs }
+  /** Null if neither the rules nor an extension remove samples from blocks. */
+  #currentCutoffs(): Cutoffs | null {
+    const generalFromMs = this.#generalCutoffMs()
+    if (this.#lastRound === null || (!this.#doRulesAct && generalFromMs === -Infinity)) return null
+    const { blocks } = this.#settings
+
+    const cutoffOf = ({ matchers, timeMs, isExtension }: RetentionRule) => {
+      const shortens = blocks.retentionMs === 0 || timeMs < blocks.retentionMs
+      if (shortens) return { matchers, fromMs: this.#cutoffMs(timeMs) }
+      // The longest time needs no cutoff: whole blocks expire without a rewrite
+      return { matchers, fromMs: isExtension ? -Infinity : generalFromMs }
     }
-    return this.#delay.sets.map((rules) => rules.map(cutoffOf))
+    // This does what the general retention would do, so it waits neither for a delay nor for other members
+    const ofOthers = generalFromMs === -Infinity ? [] : [{ matchers: [], fromMs: generalFromMs }]
+    const sets = this.#doRulesAct ? this.#delay.sets : keepEverything
+    return sets.map((rules) => [...withExtension(rules, blocks).map(cutoffOf), ...ofOthers])
+  }
+
+  /** The cutoff that replaces the general retention while an extension keeps the blocks; otherwise -Infinity. */
+  #generalCutoffMs(): number {
+    const { blocks } = this.#settings
+    const round = this.#lastRound
+    if (round === null || round.isClockDoubted || round.waitsAfterRestore || !outlastsGeneral(blocks)) return -Infinity
+    return this.#cutoffMs(blocks.retentionMs)
+  }
+
+  /** A cutoff advances in steps, so that blocks are not rewritten for every few samples. */
+  #cutoffMs(timeMs: number): number {
+    const stepMs = cutoffStepMs(timeMs, this.#deps.options.chunkRangeMs)
+    return Math.floor((this.#lastRound!.newestMs - timeMs) / stepMs) * stepMs
   }
 
   #blockOptions(): BlockOptions {
@@ -266,13 +299,19 @@ export class RuleRetention {
     return { ...withRuleTimes(this.#settings), cutoffs, settledForeignBlocks: this.#arrivals.settledForeignBlocks }
   }
 
-  #sendOptions(options: BlockOptions): Promise<void> {
-    this.#sentOptionsJson = JSON.stringify(options)
+  async #sendOptions(options: BlockOptions): Promise<void> {
+    const json = JSON.stringify(options)
+    const hasRules = this.#doRulesAct
+    this.#sentOptionsJson = json
+    this.#mayWorkersApplyRules ||= hasRules
     if (options.cutoffs === null) this.#expiry.forget()
-    return this.#deps.workers.setBlockOptions(options)
+    await this.#deps.workers.setBlockOptions(options)
+    if (this.#sentOptionsJson === json) this.#mayWorkersApplyRules = hasRules
   }
 
   async #disagreement(): Promise<string | null> {
+    const isOnlyExtension = !this.#doRulesAct && !this.#mayWorkersApplyRules && outlastsGeneral(this.#settings.blocks)
+    if (isOnlyExtension) return null
     const agreement = this.#deps.hive?.retentionRules
     await agreement?.refresh()
     return agreement?.obstacle() ?? null
@@ -286,7 +325,9 @@ function othersFileProblem(nodes: readonly string[]): string | null {
 
 /** The options of blocks for workers that have no cutoffs yet, with the times of the rules that remove samples. */
 export function withRuleTimes({ blocks, retentionRules }: RuleSettings): BlockOptions {
-  const times = (retentionRules?.rules ?? []).map(({ timeMs }) => timeMs)
-  const shorter = times.filter((timeMs) => blocks.retentionMs === 0 || timeMs < blocks.retentionMs)
+  const ruleTimes = withExtension(retentionRules?.rules ?? [], blocks).map(({ timeMs }) => timeMs)
+  const times = outlastsGeneral(blocks) ? [...ruleTimes, blocks.retentionMs] : ruleTimes
+  const blocksKeptMs = blockRetentionMs(blocks)
+  const shorter = times.filter((timeMs) => blocksKeptMs === 0 || timeMs < blocksKeptMs)
   return { ...blocks, ruleTimesMs: [...new Set(shorter)] }
 }

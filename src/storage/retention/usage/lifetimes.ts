@@ -47,10 +47,18 @@ export function shortestBlockMs(policy: RetentionPolicy): number {
 export function lifetimesOf(policy: RetentionPolicy): Lifetime[] {
   const { rules, earlier, delayEndMs, blockLengthsFor } = policy
   const generalMs = policy.generalMs > 0 ? policy.generalMs : Infinity
-  const lengths = blockLengthsFor(policy.generalMs)
-  const general = { timeMs: generalMs, effectiveAtMs: -Infinity, isByRule: false, stepMs: lengths.at(-1)! }
+  const extensionTimesMs = rules.filter(({ isExtension }) => isExtension).map(({ timeMs }) => timeMs)
+  const blocksKeptMs = largest([generalMs, ...extensionTimesMs])
+  const isExtended = blocksKeptMs > generalMs
+  const lengths = blockLengthsFor(isExtended ? blocksKeptMs : policy.generalMs)
+  const ofBlocks = { timeMs: blocksKeptMs, effectiveAtMs: -Infinity, isByRule: false, stepMs: lengths.at(-1)! }
+  // While an extension keeps the blocks, the general retention acts like a rule
+  const general = isExtended
+    ? { ...ofBlocks, timeMs: generalMs, isByRule: true, stepMs: cutoffStepMs(generalMs, lengths[0]!) }
+    : ofBlocks
 
-  const ruleLifetimes = rules.map(({ timeMs }, key): Lifetime => {
+  const ruleLifetimes = rules.map(({ timeMs, isExtension }, key): Lifetime => {
+    if (isExtension && timeMs >= generalMs) return { ...ofBlocks, key }
     if (timeMs >= generalMs) return { ...general, key }
     // The rule need not wait for the delay if all earlier versions of the rules remove its samples too
     const actsNow = earlier.every((earlierRules) => removesToo(earlierRules, rules, key))

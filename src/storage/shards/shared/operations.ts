@@ -308,7 +308,7 @@ export const operations = {
   /** The worker's blocks that may have samples before the cutoffs of retention rules. */
   expiringBlocks: operation<null, readonly BlockMeta[]>('expiringBlocks'),
   /** Deletes a block if all its samples are before these cutoffs. Returns whether it was deleted. */
-  dropExpiredBlock: operation<Readonly<{ ulid: string }>, boolean>('dropExpiredBlock'),
+  dropExpiredBlock: operation<Readonly<{ ulid: string; isForced?: boolean }>, boolean>('dropExpiredBlock'),
   /** Advances the delay of the blocks that have arrived from elsewhere, and reports them. With null, only reports. */
   countArrivals: operation<Announcement | null, ArrivalsResponse>('countArrivals'),
   /** The disk space of each of the worker's shards. */

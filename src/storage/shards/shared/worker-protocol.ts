@@ -1,6 +1,7 @@
 // The setup of a storage worker, and its messages to and from the main thread. The worker gets records in log order and
 // requests, and sends back acks and responses.
 import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
+import type { RetentionExtension } from '../../../core/model/retention/extension.ts'
 import type { ErrorCode } from '../../../core/base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -89,6 +90,8 @@ export type BlockOptions = Readonly<{
   retentionBytes: number
   /** Percentage of the disk, 0–100; replaces `retentionBytes` unless it is 0. */
   retentionPercentage: number
+  /** The series that are kept beyond `retentionMs`. Default: none. */
+  extension?: RetentionExtension | undefined
   /** The longest time range of a merged block. */
   maxBlockMs: number
   /** Whether blocks that overlap are merged. */

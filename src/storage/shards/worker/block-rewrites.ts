@@ -128,15 +128,16 @@ export class BlockRewrites {
   /**
    * Deletes a block that has only expired samples. Unlike the general retention, this does not imply that other blocks
    * of its time have expired. Returns false if this worker does not manage the block, or if it must stay.
+   * @param isForced also deletes one with other samples, and on a disk that is too full to record the cutoffs.
    */
-  dropExpired(ulid: string): boolean {
+  dropExpired(ulid: string, { isForced = false } = {}): boolean {
     const { blocks } = this.#deps
     const block = blocks.get(ulid)
-    if (block === undefined || blocks.expired.partOf(block)?.isAll !== true) return false
-    if (this.holdOf({ kind: 'expiry', ulid }) !== null) return false
+    if (block === undefined || this.holdOf({ kind: 'expiry', ulid }) !== null) return false
 
-    const areCutoffsSaved = this.#saveCutoffs(block, blocks.expired.cutoffs!)
-    if (!areCutoffsSaved) return false
+    const isExpired = blocks.expired.partOf(block)?.isAll === true
+    const mayGo = isForced || (isExpired && this.#saveCutoffs(block, blocks.expired.cutoffs!))
+    if (!mayGo) return false
     blocks.remove(block)
     return true
   }

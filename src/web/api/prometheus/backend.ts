@@ -31,6 +31,7 @@ import type { AnnotationsBackend } from './annotations/routes.ts'
 import type { CronBackend } from './writes/cron-route.ts'
 import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
 import type { MaintenanceBackend } from './availability/maintenance-routes.ts'
+import type { KeptAvailabilityBackend } from './availability/retention-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
 import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
@@ -61,6 +62,8 @@ export interface ApiBackend {
   readonly incidents: IncidentsBackend
   /** The times in which downtime counts as maintenance. */
   readonly maintenance: MaintenanceBackend
+  /** Whether the series of availability are kept for 400 days. */
+  readonly keptAvailability: KeptAvailabilityBackend
   /** What the server should watch and does not, and notifications that it cannot deliver. */
   readonly blindSpots: BlindSpotsBackend
   readonly cron: CronBackend

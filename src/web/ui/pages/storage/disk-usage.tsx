@@ -89,6 +89,7 @@ function Summary({ data }: { data: StorageData }) {
   const neededBytes = forecast?.neededBytes ?? (isLimitedOnlyBySize ? retention.sizeBytes : null)
   const limitTexts = [
     hasRules ? 'with its rules' : hasTimeLimit && `for ${spanText(retention.timeMs)}`,
+    retention.availabilityMs !== undefined && `availability for ${spanText(retention.availabilityMs)}`,
     hasSizeLimit && `limited to ${bytesText(retention.sizeBytes)}`,
   ]
 
