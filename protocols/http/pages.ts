@@ -24,6 +24,7 @@ export type Pages = Readonly<Record<string, Page>>
 
 export const pagesOfPrometheus: Pages = {
   overview: { title: 'Overview', group: '', needs: 'samples' },
+  availability: { title: 'Availability', group: '', needs: 'samples' },
   dashboards: { title: 'Dashboards', group: 'Metrics', needs: 'samples' },
   dashboard: { title: 'Dashboard', of: 'dashboards', needs: 'samples' },
   explore: { title: 'Explore', group: 'Metrics', needs: 'samples' },

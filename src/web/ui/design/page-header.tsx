@@ -2,6 +2,7 @@
 import { ChevronLeft } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { LinkButton } from './button.tsx'
+import { classes } from './classes.ts'
 import styles from './page-header.module.css'
 
 type Props = Readonly<{
@@ -23,7 +24,7 @@ export const PageHeader = ({ title, parent, aside, about, children }: Props) => 
       <h1>{title}</h1>
       {aside}
     </div>
-    <div class={styles.actions}>{children}</div>
+    <div class={classes(styles.actions, 'unprinted')}>{children}</div>
     {about && <p>{about}</p>}
   </div>
 )

@@ -12,6 +12,7 @@ const features = {
   'Saving rules': ['web.enable-config-api', 'configure'],
   'Saving routes': ['web.enable-config-api', 'configure'],
   'Dismissing blind spots': ['web.enable-silences', 'silence'],
+  'Marking maintenance': ['web.enable-silences', 'silence'],
   'Testing receivers': ['web.enable-silences', 'admin'],
 } as const
 

@@ -5,6 +5,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Page } from '../../../../protocols/http/pages.ts'
 import { remember, remembered } from '../browser/remembered.ts'
 import { Button } from '../design/button.tsx'
+import { classes } from '../design/classes.ts'
 import { Icon } from '../design/icon.tsx'
 import { serves } from '../navigation/address.ts'
 import { zoneText } from '../text.ts'
@@ -37,7 +38,11 @@ export function Navigation({ links, here: currentPath, openPalette, openPreferen
     setCollapsed(!isCollapsed)
   }
   return (
-    <header class={styles.navigation} data-open={isMenuOpen || undefined} data-collapsed={isCollapsed || undefined}>
+    <header
+      class={classes(styles.navigation, 'unprinted')}
+      data-open={isMenuOpen || undefined}
+      data-collapsed={isCollapsed || undefined}
+    >
       <Brand />
       <span class={styles.problems}>{serves === 'prometheus' && <BarCounts counts={counts} />}</span>
       <Button class={styles.search} icon={Search} label="Go to" aria-keyshortcuts="Control+K" onClick={openPalette}>

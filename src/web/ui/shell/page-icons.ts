@@ -4,6 +4,7 @@ import {
   Bell,
   BellOff,
   BookOpen,
+  CalendarCheck,
   ChartLine,
   Compass,
   Crosshair,
@@ -28,6 +29,7 @@ import {
 export const pageIcons: Readonly<Record<string, IconNode>> = {
   trial: FlaskConical,
   overview: House,
+  availability: CalendarCheck,
   dashboards: LayoutDashboard,
   explore: Compass,
   query: ChartLine,

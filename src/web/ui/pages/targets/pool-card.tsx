@@ -1,5 +1,5 @@
 // A scrape pool with its targets.
-import { ChartLine, Copy, Ellipsis, ExternalLink, Funnel, Radar } from 'lucide'
+import { CalendarCheck, ChartLine, Copy, Ellipsis, ExternalLink, Funnel, Radar } from 'lucide'
 import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { copyText } from '../../browser/copy.ts'
 import { Button } from '../../design/button.tsx'
@@ -158,7 +158,7 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
 type RowProps = Readonly<{ pool: string; target: Target; deadSite: Site | undefined }> & Pick<Props, 'ordered'>
 
 /** The target of a probe is up even while the probe fails. */
-const availabilityOf = (labels: Target['labels']): string =>
+const checksQuery = (labels: Target['labels']): string =>
   `${seriesText({ ...labels, __name__: 'probe_success' })} or ${seriesText({ ...labels, __name__: 'up' })}`
 
 /** The row of a site may show the URL of a blackbox exporter, which is not what is down. */
@@ -200,9 +200,17 @@ function TargetRow({ pool, target, deadSite, ordered }: RowProps) {
           {(close) => (
             <>
               {storesSamples && (
-                <MenuItem icon={ChartLine} href={queryLink(availabilityOf(labels))}>
-                  Graph availability
-                </MenuItem>
+                <>
+                  <MenuItem icon={ChartLine} href={queryLink(checksQuery(labels))}>
+                    Graph up and down
+                  </MenuItem>
+                  <MenuItem
+                    icon={CalendarCheck}
+                    href={`availability?${formOf({ search: labels['instance'] ?? '' }).toString()}`}
+                  >
+                    Availability
+                  </MenuItem>
+                </>
               )}
               {webLink(scrapeUrl) !== null && (
                 <MenuItem

@@ -1,0 +1,60 @@
+// What stands above the rows of the report: where its data begins, and the numbers that sum it up.
+import type { AvailabilityReport, TargetAvailability } from '../../../../../protocols/http/availability.ts'
+import { minuteText } from '../../availability/texts.ts'
+import { Notice } from '../../design/notice.tsx'
+import { lengthText } from '../../incidents/incident-text.ts'
+import { CopyButton } from '../../parts/copy-button.tsx'
+import { KeyFigure, KeyFigures } from '../../parts/key-figures.tsx'
+import { isTenant } from '../../server/caller.ts'
+import { countText } from '../../text.ts'
+
+export const HistoryNotices = ({ report: { period, dataStartMs, historyCommand } }: { report: AvailabilityReport }) => (
+  <>
+    {dataStartMs !== null && dataStartMs > period.startMs && (
+      <Notice>
+        <b>The data begins at {minuteText(dataStartMs)}.</b> The figures cover only the part of the period since then.
+      </Notice>
+    )}
+    {historyCommand !== null && !isTenant && (
+      <Notice kind="info" class="unprinted">
+        This server does not keep availability for 400 days yet. To keep it from now on, run{' '}
+        <code class="name">{historyCommand}</code> <CopyButton text={historyCommand} label="Copy the command" />
+      </Notice>
+    )}
+  </>
+)
+
+const longestMs = ({ longestOutage }: TargetAvailability): number =>
+  longestOutage === null ? 0 : longestOutage.endMs - longestOutage.startMs
+
+export function Totals({ targets }: Readonly<{ targets: readonly TargetAvailability[] }>) {
+  // A target without data is not known to be free of downtime
+  const known = targets.filter(({ dataStartMs }) => dataStartMs !== null)
+  if (known.length === 0) return null
+
+  const withoutOutages = known.filter(({ outageCount }) => outageCount === 0)
+  const [worst] = known.toSorted((a, b) => longestMs(b) - longestMs(a)) as [TargetAvailability]
+  const verdicts = targets.flatMap(({ objective }) => objective?.isMet ?? [])
+  return (
+    <KeyFigures>
+      <KeyFigure
+        name="Without an outage"
+        value={countText(withoutOutages.length)}
+        suffix={`of ${countText(known.length)}`}
+      >
+        {targets.length > known.length && `${countText(targets.length - known.length)} more without data`}
+      </KeyFigure>
+      <KeyFigure name="Outages" value={countText(known.reduce((sum, { outageCount }) => sum + outageCount, 0))} />
+      <KeyFigure name="Longest outage" value={longestMs(worst) > 0 ? lengthText(longestMs(worst)) : '–'}>
+        {longestMs(worst) > 0 && worst.name}
+      </KeyFigure>
+      {verdicts.length > 0 && (
+        <KeyFigure
+          name="Objectives met"
+          value={countText(verdicts.filter(Boolean).length)}
+          suffix={`of ${countText(verdicts.length)}`}
+        />
+      )}
+    </KeyFigures>
+  )
+}
