@@ -4,7 +4,7 @@ import { Choice } from '../design/choices.tsx'
 import { useParameter } from '../navigation/address.ts'
 import { formOf } from '../server/api.ts'
 import { useNow } from '../server/clock.ts'
-import { useApiState } from '../server/load.ts'
+import { useApi } from '../server/load.ts'
 import type { LabelSet } from '../text.ts'
 
 /** The name of a team. Null selects everything, and `noTeam` what belongs to no team. */
@@ -30,7 +30,7 @@ export function teamLink(link: string, team: Team): string {
  */
 export function TeamChoice({ shown = [] }: Readonly<{ shown?: readonly LabelSet[] }>) {
   const [team, setTeam] = useParameter('team')
-  const current = useApiState<readonly string[]>('api/v1/label/team/values', {
+  const current = useApi<readonly string[]>('api/v1/label/team/values', {
     parameters: { 'match[]': ['up', 'probe_success', 'ALERTS'] },
     liveParameters: { start: String(Math.floor((useNow(minuteMs) - hourMs) / 1000)) },
   })
