@@ -1,7 +1,10 @@
 // `promhive notify add`. The test notification is sent with the edited configuration, before that is saved.
+import { noTeam } from '../../../protocols/http/targets/target-settings.ts'
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { shellWord } from '../../core/base/escapes.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
+import { isTeamName } from '../../server/targets/argument.ts'
 import { receiverNamed } from '../amtool/routes.ts'
 import { askUntilSent, printProblems, type TestOutcome } from '../init/destination-test.ts'
 import { destinationsOf, InvalidDestination, type Destination, type DestinationFlags } from '../init/destinations.ts'
@@ -12,13 +15,22 @@ import { proxyOf, type ProxyFlags } from '../init/proxy.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { describe } from './channels.ts'
-import { addition, hasMailServer, receiverOfSubject, type Addition, type Audience } from './edits.ts'
+import { channelsOf, describe } from './channels.ts'
+import {
+  addition,
+  defaultChannelsOf,
+  dropsOnPurpose,
+  hasMailServer,
+  receiverOfSubject,
+  type Addition,
+  type Audience,
+} from './edits.ts'
 import { ServerFile, type Version } from './server-file.ts'
 import { matcherOf, subjectOf, targetsOf } from './known-targets.ts'
 import { editOrExplain } from './manual-edits.ts'
 import type { ChannelFlags } from './notify.ts'
-import { divertingRoutes, isTakenLater } from './routes.ts'
+import { isTakenLater } from './routes.ts'
+import { ownDivertingRoutes, teamRouteOf, teamRoutesOf } from './team-routes.ts'
 
 export type AddFlags = DestinationFlags & ProxyFlags & ChannelFlags & Readonly<{ test: boolean }>
 
@@ -30,6 +42,10 @@ const hintsMax = 3
 export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   const file = new ServerFile(flags.directory, io)
   const audience = audienceOf(flags, file, io)
+  // The alerts without a team, such as those about the server itself, must reach somebody too
+  const isFirstChannel = defaultChannelsOf(file.current).length === 0 && !dropsOnPurpose(file.current)
+  const audiences: Audience[] =
+    audience.kind === 'team' && isFirstChannel ? [audience, { kind: 'default' }] : [audience]
   const readSecret = (path: string): string => decodeSecret(io.readFile(path))
   const options = {
     readSecret: file.isService ? readSecret : undefined,
@@ -45,7 +61,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
       destinations.every(({ integration }) => integration === 'email')
     )
       throw new InvalidDestination('mail cannot pass a proxy. Give a relay in your own network as --smtp.server')
-    const attempt = draftWith(destinations, audience, file, io)
+    const attempt = draftWith(destinations, audiences, file, io)
     if (attempt === null) return 'failed'
     const outcome = flags.test ? await sendTests(attempt, file, io) : 'passed'
     if (outcome === 'passed') draft = attempt
@@ -74,7 +90,11 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     return exitCodes.success
   }
 
-  for (const note of routingNotes(file.current, draft, audience)) io.print(oneLine(note))
+  const notes =
+    audience.kind === 'team'
+      ? teamNotes(file.current, draft.version, audience.team)
+      : routingNotes(file.current, draft, audience)
+  for (const note of notes) io.print(oneLine(note))
   if (file.isReadableByAll) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)
   return file.activate()
 }
@@ -82,6 +102,10 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
 function audienceOf(flags: AddFlags, file: ServerFile, io: ToolIo): Audience {
   if (flags.receiver !== undefined)
     return { kind: 'receiver', receiver: receiverNamed(file.current.config.receivers, flags.receiver).name }
+  if (flags.team !== undefined && flags.team !== noTeam) {
+    if (!isTeamName(flags.team)) throw new PromhiveError('BAD_REQUEST', '--team needs a name of up to 100 characters')
+    return { kind: 'team', team: flags.team }
+  }
   if (flags.for === undefined) return { kind: 'default' }
 
   const subject = subjectOf(flags.for.trim())
@@ -111,13 +135,14 @@ function hintFor(subject: string, subjects: ReadonlySet<string>): string | undef
 /** Null after printing what is wrong with a destination. */
 function draftWith(
   destinations: readonly Destination[],
-  audience: Audience,
+  audiences: readonly Audience[],
   file: ServerFile,
   io: ToolIo,
 ): Draft | null {
   let version = file.current
   const additions = []
-  for (const destination of destinations) {
+  const wanted = audiences.flatMap((audience) => destinations.map((destination) => ({ destination, audience })))
+  for (const { destination, audience } of wanted) {
     const planned = addition(version, destination, audience)
     const text = editOrExplain(file.path, version.text, planned.edits)
     const { config, problems } = file.load(text)
@@ -143,7 +168,8 @@ function sendsPasswordInClear(config: Version['config'], place: Addition['place'
 }
 
 async function sendTests({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<TestOutcome> {
-  for (const { names, place } of additions) {
+  // A channel may have been added to two receivers
+  for (const { names, place } of new Map(additions.map((added) => [added.names, added])).values()) {
     io.print(oneLine(`Sending a test notification to ${names} …`))
     const outcome = await file.sendTest(version.config, place.receiver, `${place.integration}[${place.index}]`)
     if (outcome !== 'passed') return outcome
@@ -151,16 +177,39 @@ async function sendTests({ version, additions }: Draft, file: ServerFile, io: To
   return 'passed'
 }
 
+function teamNotes(before: Version, after: Version, team: string): string[] {
+  const notes: string[] = []
+  if (defaultChannelsOf(after).length === 0)
+    notes.push(
+      `Alerts without a route still reach nobody, because the receiver ${after.config.route.receiver} is empty.`,
+    )
+  else if (defaultChannelsOf(before).length === 0)
+    notes.push('There was no default channel, so this one also gets the alerts that belong to no team with a channel.')
+
+  if (teamRouteOf(before.config.route, team) !== undefined) return notes
+  if (teamRouteOf(after.config.route, team)!.route.continue) notes.push('Your own routes still apply to these alerts.')
+  return [...notes, `To give a target this team: promhive add TARGET --replace --team=${shellWord(team)}`]
+}
+
 /** What the user's own routes mean for the new channel, and the other way round. */
-function routingNotes({ config: { route: top } }: Version, draft: Draft, audience: Audience): string[] {
+function routingNotes(before: Version, draft: Draft, audience: Audience): string[] {
+  const top = before.config.route
   const notes: string[] = []
   const printAll = (routes: typeof top.routes): string =>
     routes.map(({ matchers }) => printMatchers(matchers)).join(', ')
 
-  const diverting = divertingRoutes(top)
+  const diverting = ownDivertingRoutes(top)
   if (audience.kind === 'default' && diverting.length > 0)
     notes.push(
       `Routes send the alerts ${printAll(diverting)} to other receivers. For those, repeat this with --receiver.`,
+    )
+
+  const teamReceivers = teamRoutesOf(top).map(({ receiver }) => receiver)
+  const ofTeams = channelsOf(draft.version.config).filter(({ receiver }) => teamReceivers.includes(receiver))
+  const formerDefaults = audience.kind === 'default' ? defaultChannelsOf(before) : []
+  for (const { name } of formerDefaults.filter((one) => ofTeams.some(({ identity }) => identity === one.identity)))
+    notes.push(
+      `${name} gets these alerts too. To keep it only for its team: promhive notify remove ${name} --team=none`,
     )
 
   const hasNewFallback = draft.version.config.route.routes.length > top.routes.length + 1

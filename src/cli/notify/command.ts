@@ -9,6 +9,7 @@ import type { ChannelFlags } from './notify.ts'
 const examples = `Examples:
   promhive notify add --slack=URL
   promhive notify add --email=ann@example.org --for=db1.example.org
+  promhive notify add --slack=URL --team=shop
   promhive notify add --heartbeat=URL
   promhive notify remove ann@example.org`
 
@@ -30,19 +31,25 @@ export function notifyCommand(io: ToolIo, setExitCode: (code: number) => void): 
         '--directory <path>',
         'the one that `promhive init` wrote, default the current one if it is such, or else /etc/promhive',
       )
-  const withReceiverFlags = (command: Command, forHelp: string, receiverHelp: string): Command =>
-    command.option('--for <name>', forHelp).addOption(new Option('--receiver <name>', receiverHelp).conflicts('for'))
+  const withReceiverFlags = (command: Command, help: Record<'team' | 'for' | 'receiver', string>): Command =>
+    command
+      .option('--team <name>', help.team)
+      .addOption(new Option('--for <name>', help.for).conflicts('team'))
+      .addOption(new Option('--receiver <name>', help.receiver).conflicts(['team', 'for']))
   const channelVerb = (name: string, description: string): Command =>
-    withReceiverFlags(
-      verb(name, description),
-      'only among the channels that were added for this machine or site',
-      'only among the channels of this receiver',
-    )
+    withReceiverFlags(verb(name, description), {
+      team: 'only among the channels of this team, or with `none`, among the default channels',
+      for: 'only among the channels that were added for this machine or site',
+      receiver: 'only among the channels of this receiver',
+    })
 
   const add = withReceiverFlags(
     verb('add', 'Sends a test notification to a channel, and adds it. Without a flag for a channel, it asks.'),
-    'only the alerts of this machine or site in `promhive list`; the other channels still get them',
-    'the receiver in alertmanager.yml to add it to, default that of the top route',
+    {
+      team: 'only the alerts of this team, which the default channels then no longer get',
+      for: 'only the alerts of this machine or site in `promhive list`; the other channels still get them',
+      receiver: 'the receiver in alertmanager.yml to add it to, default that of the top route',
+    },
   )
   withDestinationFlags(add)
   const channelFlags = add.options.map((option) => option.attributeName()).filter((name) => name !== 'directory')

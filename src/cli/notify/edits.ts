@@ -1,6 +1,6 @@
 // The edits of alertmanager.yml that add and remove a channel.
 import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
-import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
+import { Route, type RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printFlow, printJson } from '../../core/yaml/flow.ts'
@@ -11,11 +11,13 @@ import type { Destination } from '../init/destinations.ts'
 import { channelsOf, describe, type Channel } from './channels.ts'
 import type { Version } from './server-file.ts'
 import { descendantsOf, routesByMachine, routesForMatcher, withoutCopies } from './routes.ts'
+import { routeForTeam, withoutTeamRoute } from './team-routes.ts'
 
-/** Which alerts a new channel gets: those of the top route's receiver, of another receiver, or of a machine or site. */
+/** Which alerts a new channel gets: those of the top route's receiver, another receiver, a team, a machine or a site. */
 export type Audience =
   | Readonly<{ kind: 'default' }>
   | Readonly<{ kind: 'receiver'; receiver: string }>
+  | Readonly<{ kind: 'team'; team: string }>
   | Readonly<{ kind: 'subject'; receiver: string; matcher: string }>
 
 export type Addition = Readonly<{
@@ -79,23 +81,36 @@ function receiverFor(
   if (audience.kind === 'subject')
     return unlessRouted(audience.receiver, routesForMatcher(top, audience.receiver, audience.matcher))
 
+  const needsGroupingByMachine = integration === 'pagerduty' && !isGroupedByMachine(top)
+  if (audience.kind === 'team') return routeForTeam(version.config, audience.team, { needsGroupingByMachine })
+
   const receiver = top.receiver!
-  const heartbeats = heartbeatReceivers(top)
-  const channels = channelsOf(version.config).filter((one) => !heartbeats.has(one.receiver))
-  const dropsAlerts =
-    receiver !== receiverName && channels.length > 0 && !channels.some((one) => one.receiver === receiver)
-  if (dropsAlerts) {
+  if (dropsOnPurpose(version)) {
     const names = receivers.map(({ name }) => name).join(', ')
     const message = `the top route drops its alerts, because its receiver ${receiver} is empty. Give --receiver: one of ${names}`
     throw new PromhiveError('BAD_REQUEST', message)
   }
 
   // PagerDuty gets its own route, because its notification for each machine would flood the other channels
-  if (integration !== 'pagerduty' || isGroupedByMachine(top)) return { receiver, routeEdits: [] }
+  if (!needsGroupingByMachine) return { receiver, routeEdits: [] }
   const isOwnReceiver = (name: string): boolean =>
     !receivers.some((other) => other.name === name) || withoutCopies(top, name) !== null
   const name = isOwnReceiver(pagerDutyReceiver) ? pagerDutyReceiver : `${pagerDutyReceiver}-for-${receiver}`
   return unlessRouted(name, routesByMachine(top, name))
+}
+
+/** Whether the user has given the top route an empty receiver, and the channels to others. */
+export function dropsOnPurpose({ config }: Version): boolean {
+  const { receiver } = config.route
+  const heartbeats = heartbeatReceivers(config.route)
+  const channels = channelsOf(config).filter((one) => !heartbeats.has(one.receiver))
+  return receiver !== receiverName && channels.length > 0 && !channels.some((one) => one.receiver === receiver)
+}
+
+/** The channels that get an alert for which there is no particular route. */
+export function defaultChannelsOf({ config }: Version): Channel[] {
+  const routes = new Route(config.route).match([])
+  return channelsOf(config).filter((channel) => routes.some(({ receiver }) => receiver === channel.receiver))
 }
 
 const isGroupedByMachine = ({ groupBy }: RouteOptions): boolean =>
@@ -190,8 +205,15 @@ export function removal(version: Version, channel: Channel): Readonly<{ edits: Y
   const others = channelsOf(version.config).filter(
     (one) => one.receiver === receiver && (one.integration !== integration || one.index !== index),
   )
-  const routeEdits = others.length === 0 ? withoutCopies(version.config.route, receiver) : null
-  if (routeEdits !== null) return { edits: [...routeEdits, { kind: 'remove', path: path.slice(0, 2) }], isLast: false }
+  if (others.length === 0) {
+    const top = version.config.route
+    const receiverEdit: YamlEdit = { kind: 'remove', path: path.slice(0, 2) }
+    const teamEdits = withoutTeamRoute(top, receiver)
+    if (teamEdits !== null)
+      return { edits: [...teamEdits, receiverEdit], isLast: defaultChannelsOf(version).length === 0 }
+    const copyEdits = withoutCopies(top, receiver)
+    if (copyEdits !== null) return { edits: [...copyEdits, receiverEdit], isLast: false }
+  }
 
   const isOnlyEntry = !others.some((one) => one.integration === integration)
   return { edits: [{ kind: 'remove', path: isOnlyEntry ? path.slice(0, -1) : path }], isLast: others.length === 0 }

@@ -6,12 +6,13 @@ import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
+import { teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { parseTargetGroups } from '../../ingest/discovery/target-file.ts'
 import { compileRelabel } from '../../ingest/relabel/relabel.ts'
 import { populateTarget } from '../../ingest/scrape/target.ts'
 
 /** `name` is as `promhive list` shows it. `instance` is the label of its alerts, which relabelling may have changed. */
-export type KnownTarget = Readonly<{ name: string; instance: string }>
+export type KnownTarget = Readonly<{ name: string; instance: string; team: string }>
 
 /** The static targets, and those in the files that can be read. */
 export function knownTargets(jobs: readonly ScrapeJob[], files: ConfigFiles): KnownTarget[] {
@@ -29,7 +30,8 @@ export function knownTargets(jobs: readonly ScrapeJob[], files: ConfigFiles): Kn
         const name = labelValue(labels, 'instance') || labelValue(target, '__address__')
         const populated = populateTarget(options, relabeling, target, labels)
         const instance = 'target' in populated ? labelValue(populated.target.allLabels, 'instance') : name
-        return { name: redactUrl(name), instance }
+        const team = 'target' in populated ? labelValue(populated.target.allLabels, teamLabel) : ''
+        return { name: redactUrl(name), instance, team }
       }),
     )
   })

@@ -1,4 +1,5 @@
 // `promhive notify list`, `test` and `remove`.
+import { noTeam } from '../../../protocols/http/targets/target-settings.ts'
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import { Route } from '../../alerting/alertmanager/routing/route.ts'
@@ -9,13 +10,20 @@ import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { channelsOf, type Channel } from './channels.ts'
-import { receiverOfSubject, removal } from './edits.ts'
-import { ServerFile } from './server-file.ts'
+import { defaultChannelsOf, receiverOfSubject, removal } from './edits.ts'
+import { ServerFile, type Version } from './server-file.ts'
 import { subjectOf } from './known-targets.ts'
 import { editOrExplain } from './manual-edits.ts'
 import { divertingRoutes } from './routes.ts'
+import { teamRouteOf, teamRoutesOf } from './team-routes.ts'
 
-export type ChannelFlags = Readonly<{ directory?: string; for?: string; receiver?: string; force?: true }>
+export type ChannelFlags = Readonly<{
+  directory?: string
+  team?: string
+  for?: string
+  receiver?: string
+  force?: true
+}>
 
 /** Stands for the heartbeat's channel in `test` and `remove`. */
 const heartbeatWord = 'heartbeat'
@@ -43,6 +51,9 @@ function table(channels: readonly Channel[], config: AlertmanagerConfig): string
 /** Which alerts a receiver gets, in a few words. */
 function alertsOf(receiver: string, { route: top }: AlertmanagerConfig): string {
   if (heartbeatReceivers(top).has(receiver)) return `the ${heartbeatWord}`
+  const teamRoute = teamRoutesOf(top).find((one) => one.receiver === receiver)
+  if (teamRoute !== undefined) return `of the team ${teamRoute.team}`
+
   const subject = receiver.slice(receiverOfSubject('').length)
   const hasOtherRoutes = divertingRoutes(top).length > 0
   const matchersOf = (route: Route): Route['matchers'] => [
@@ -58,22 +69,37 @@ function alertsOf(receiver: string, { route: top }: AlertmanagerConfig): string 
   return selections.join(' or ') || 'none'
 }
 
+/** The receivers to which the flags limit a command; null for all. */
+function chosenReceivers(flags: ChannelFlags, version: Version): readonly string[] | null {
+  if (flags.for !== undefined) return [receiverOfSubject(subjectOf(flags.for.trim()))]
+  if (flags.team === undefined) return flags.receiver === undefined ? null : [flags.receiver]
+
+  const top = version.config.route
+  if (flags.team === noTeam) return [top.receiver!, ...defaultChannelsOf(version).map(({ receiver }) => receiver)]
+  const teamRoute = teamRouteOf(top, flags.team)
+  if (teamRoute !== undefined) return [teamRoute.receiver]
+  throw new PromhiveError(
+    'NOT_FOUND',
+    `the team ${flags.team} has no channel: \`promhive notify list\` shows all teams`,
+  )
+}
+
 /** @param name also the kind of channels, such as `slack`, or `heartbeat`. Without one, all channels match. */
 function findChannels(name: string | undefined, flags: ChannelFlags, { current, path }: ServerFile): Channel[] {
-  const receiver = flags.for === undefined ? flags.receiver : receiverOfSubject(subjectOf(flags.for.trim()))
+  const receivers = chosenReceivers(flags, current)
   const heartbeats = heartbeatReceivers(current.config.route)
   const hasName = (channel: Channel): boolean =>
     name === heartbeatWord
       ? heartbeats.has(channel.receiver)
       : name === undefined || [channel.name.toLowerCase(), channel.kind].includes(name.toLowerCase())
   const channels = channelsOf(current.config).filter(
-    (one) => hasName(one) && (receiver ?? one.receiver) === one.receiver,
+    (one) => hasName(one) && (receivers?.includes(one.receiver) ?? true),
   )
   if (channels.length > 0) return channels
 
   // The name is not repeated, because the user may have given a secret URL
   const which = name === undefined ? 'any channel' : 'this channel'
-  const where = receiver === undefined ? path : `the receiver ${receiver}`
+  const where = receivers === null ? path : `the receiver ${receivers[0]}`
   throw new PromhiveError('NOT_FOUND', `cannot find ${which} in ${where}: \`promhive notify list\` shows the names`)
 }
 
@@ -108,7 +134,7 @@ export async function remove(name: string, flags: ChannelFlags, io: ToolIo): Pro
   // Of equal entries in one receiver, the last is removed
   const channel = channels.at(-1)!
   if (channels.some((other) => other.identity !== channel.identity || other.receiver !== channel.receiver)) {
-    const advice = 'Several channels match. Give the whole name of one, or --for or --receiver:'
+    const advice = 'Several channels match. Give the whole name of one, or --team, --for or --receiver:'
     throw new PromhiveError('BAD_REQUEST', `${advice}\n${table(channels, current.config)}`)
   }
 
@@ -122,6 +148,10 @@ export async function remove(name: string, flags: ChannelFlags, io: ToolIo): Pro
   file.save(editOrExplain(path, current.text, edits))
   io.print(oneLine(`Removed ${channel.name} from the receiver ${channel.receiver} in ${path}.`))
   if (name === heartbeatWord) io.print('Turn off the check at its service, or that will notify you.')
+  const teamRoute = teamRoutesOf(current.config.route).find(({ receiver }) => receiver === channel.receiver)
+  const wasOnlyChannel = channelsOf(current.config).filter(({ receiver }) => receiver === channel.receiver).length === 1
+  if (teamRoute !== undefined && wasOnlyChannel && !isLast)
+    io.print(oneLine(`The alerts of the team ${teamRoute.team} now go to the default channels.`))
   if (channels.length > 1) io.print('That receiver has the same channel once more.')
   return file.activate()
 }

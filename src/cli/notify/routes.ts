@@ -16,7 +16,10 @@ import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import { printYaml, type YamlEdit } from '../../core/yaml/text-edit.ts'
 import { groupingByMachine } from '../init/alertmanager-file.ts'
 
-const routesPath = ['route', 'routes']
+export const routesPath = ['route', 'routes']
+
+/** The value of `matchers` with only this one. */
+export const matcherList = (matcher: string): string => `['${matcher.replaceAll("'", "''")}']`
 
 export const takesAll = (route: RouteOptions): boolean => !route.continue && route.matchers.length === 0
 const haveSameMatchers = (a: RouteOptions, b: RouteOptions): boolean =>
@@ -57,7 +60,7 @@ function fallbackEdits(top: RouteOptions, matchers: string): YamlEdit[] {
 
 /** Copies the alerts of a machine or a site, whichever other routes match them. */
 export function routesForMatcher(top: RouteOptions, receiver: string, matcher: string): YamlEdit[] {
-  const matchers = `['${matcher.replaceAll("'", "''")}']`
+  const matchers = matcherList(matcher)
   const yaml = `matchers: ${matchers}\n${printYaml({ receiver, continue: true })}`
   const index = top.routes[0] !== undefined && isHeartbeatRoute(top.routes[0]) ? 1 : 0
   return [{ kind: 'insert', path: routesPath, yaml, index }, ...fallbackEdits(top, matchers)]
@@ -82,7 +85,11 @@ export function withoutCopies(top: RouteOptions, receiver: string): YamlEdit[] |
   const isShared = otherCopies.some((other) => copy.matchers.length === 0 || haveSameMatchers(other, copy))
   const isOwnFallback = (route: RouteOptions): boolean =>
     !isShared && isFallback(route, top) && haveSameMatchers(route, copy)
-  const indexes = top.routes.flatMap((route, index) => (route === copy || isOwnFallback(route) ? [index] : []))
+  return withoutRoutes(top, [copy, ...top.routes.filter(isOwnFallback)])
+}
+
+export function withoutRoutes(top: RouteOptions, removed: readonly RouteOptions[]): YamlEdit[] {
+  const indexes = top.routes.flatMap((route, index) => (removed.includes(route) ? [index] : []))
   if (indexes.length === top.routes.length) return [{ kind: 'remove', path: routesPath }]
   return indexes.reverse().map((index) => ({ kind: 'remove', path: [...routesPath, index] }))
 }

@@ -10,6 +10,7 @@ import { spellingHint } from '../../core/schema/problem.ts'
 import { groupInterval, receiverName, retryFlag } from '../init/alertmanager-file.ts'
 import { knownTargets, machineOf, matcherOf, targetsOf } from './known-targets.ts'
 import { descendantsOf, isFallback, takesAll } from './routes.ts'
+import { teamRoutesOf } from './team-routes.ts'
 
 /** What `init` wrote up to release 0.10. Another value is the user's own choice. */
 const olderGroupIntervalMs = 5 * 60_000
@@ -28,6 +29,7 @@ export function notificationWarnings(
   const warnings = [
     ...olderDefaults(config, retryForMs),
     ...unmatchedInstances(top, jobs, files),
+    ...mistypedTeams(top, jobs, files),
     ...routesAfterFallback(top),
   ]
   return Array.from(new Set(warnings), (warning) => `${config.file}: ${warning}`)
@@ -83,6 +85,18 @@ function unmatchedInstances(top: RouteOptions, jobs: readonly ScrapeJob[], files
     if (hasOtherDiscovery) return []
     const hint = spellingHint(matcher.value, new Set(targets.map(({ instance }) => instance)))
     return `${problem}${hint ? `: ${hint}` : '. `promhive list` shows their names'}`
+  })
+}
+
+/** A team without a channel may be intended, unless its name is nearly that of one with a channel. */
+function mistypedTeams(top: RouteOptions, jobs: readonly ScrapeJob[], files: ConfigFiles): string[] {
+  const routedTeams = new Set(teamRoutesOf(top).map(({ team }) => team))
+  if (routedTeams.size === 0) return []
+
+  const targetsByTeam = Map.groupBy(knownTargets(jobs, files), ({ team }) => team)
+  return Array.from(targetsByTeam).flatMap(([team, [target]]) => {
+    const hint = team === '' || routedTeams.has(team) ? undefined : spellingHint(team, routedTeams)
+    return hint ? `the team ${team} of ${target!.name} has no channel, so the default ones get its alerts: ${hint}` : []
   })
 }
 

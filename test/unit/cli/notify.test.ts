@@ -114,6 +114,8 @@ describe.each(Object.entries(files))('a file from %s', (_, text) => {
     ['telegram', '--telegram=1:hidden5 --telegram.chat=-5 --telegram.api-url=http://127.0.0.1:1'],
     ['ntfy', '--ntfy=http://127.0.0.1:1/hidden6 --for=https://shop/?a=(1)'],
     ['pagerduty', '--pagerduty=hidden7'],
+    ['slack', '--slack=http://127.0.0.1:1/hidden4 --team=shop'],
+    ['pagerduty', `--pagerduty=hidden7 --team=a'"b\\,ü`],
   ])('gets %s once, and is as before after its removal (%s)', async (name, flags) => {
     const { directory, path, read, notify } = setUp(text)
     expect(await notify('add', ...flags.split(' '))).toContain(`Added ${name}`)
@@ -158,6 +160,81 @@ it('keeps every alert with the first receiver, in whichever order copies come an
   await notify('remove', 'pagerduty')
   await notify('remove', 'ann@example.org')
   expect([receiversOf(db1), receiversOf(router)]).toEqual([['team'], ['for-10.0.0.1', 'team']])
+})
+
+describe('a team', () => {
+  const hook = (name: string): string => `--webhook=http://127.0.0.1:1/hidden-${name}`
+  const shop = { team: 'shop' }
+
+  it('gets its alerts while it has a channel, and the default channels get all others', async () => {
+    const { notify, receiversOf, routesOf } = setUp(currentFile)
+    const defaultKey = routesOf({})[0]!.key
+    await notify('add', hook('a'), '--team=shop')
+    await notify('add', '--email=ann@example.org', '--team=shop')
+    await notify('add', hook('b'), '--team=db')
+    const alerts = [shop, { team: 'db' }, { team: 'shpo' }, {}, { ...shop, alertname: 'Watchdog' }]
+    expect(alerts.map(receiversOf)).toEqual([['team-shop'], ['team-db'], ['team'], ['team'], ['heartbeat']])
+    expect(routesOf({})[0]!.key).toBe(defaultKey)
+    expect(await notify('list')).toMatch(/^ops@.* the others\n[^]*^ann@example.org .* team-shop +of the team shop$/m)
+
+    expect(await notify('remove', 'webhook')).toContain('Several channels match')
+    expect(await notify('remove', 'webhook', '--team=shpo')).toContain('the team shpo has no channel')
+    await notify('remove', 'webhook', '--team=shop')
+    expect(receiversOf(shop)).toEqual(['team-shop'])
+    expect(await notify('remove', 'ann@example.org')).toContain('now go to the default channels')
+    expect(receiversOf(shop)).toEqual(['team'])
+  })
+
+  it.each([[[0, 1, 2]], [[2, 1, 0]], [[1, 0, 2]]])(
+    'is not copied to the default channels, in the order %j',
+    async (order) => {
+      const { notify, receiversOf, warnings } = setUp(currentFile)
+      const flags = [[hook('a'), '--team=shop'], ['--pagerduty=hidden'], [hook('b'), '--for=router']]
+      for (const index of order) await notify('add', ...flags[index]!)
+      expect(receiversOf({ ...shop, instance: 'router' })).toEqual(['for-router', 'team-shop'])
+      expect(receiversOf({ instance: 'router' })).toEqual(['for-router', 'pagerduty', 'team'])
+      expect(warnings()).toEqual([])
+    },
+  )
+
+  it("takes no alert away from the user's own routes, nor their receiver", async () => {
+    const { notify, receiversOf } = setUp(handEditedFile.replaceAll('pager', 'team-shop'))
+    expect(await notify('add', hook('a'), '--team=shop')).toContain('Your own routes still apply')
+    expect(receiversOf({ ...shop, severity: 'critical' })).toEqual(['team-shop-2', 'team-shop'])
+    expect(receiversOf(shop)).toEqual(['team-shop-2'])
+  })
+
+  it('gets an incident of PagerDuty for each machine', async () => {
+    const { notify, routesOf } = setUp(currentFile)
+    await notify('add', hook('a'), '--team=shop')
+    await notify('add', '--pagerduty=hidden', '--team=shop')
+    await notify('add', '--pagerduty=hidden', '--team=db')
+    const isByMachine = (labels: Record<string, string>) =>
+      routesOf(labels).map(({ groupBy }) => groupBy.has('instance'))
+    expect([shop, { team: 'db' }, {}].map(isByMachine)).toEqual([[true], [true], [false]])
+  })
+
+  it('also gets the other alerts if its channel is the only one', async () => {
+    const { notify, config } = setUp(alertmanagerFile([]))
+    const counts = () => config().receivers.map(({ name, webhook_configs }) => `${name}: ${webhook_configs.length}`)
+    expect(await notify('add', hook('a'), '--team=shop')).toContain('There was no default channel')
+    expect(counts()).toEqual(['team: 1', 'team-shop: 1'])
+    expect(await notify('remove', 'webhook', '--team=none')).toContain('would reach nobody')
+
+    const [, removal] = /promhive notify (remove .*)/.exec(await notify('add', '--email=ops@example.org'))!
+    await notify(...(removal!.split(' ') as [string]))
+    expect(counts()).toEqual(['team: 0', 'team-shop: 1'])
+    await notify('remove', 'email', '--force')
+    expect(await notify('remove', 'webhook')).toContain('would reach nobody')
+  })
+
+  it('is named by `promhive check` if it seems mistyped', async () => {
+    const { notify, warnings, directory } = setUp(currentFile)
+    await notify('add', hook('a'), '--team=shop')
+    const groups = ['shop', 'Shop', 'office'].map((team) => ({ targets: [`${team}1:1`], labels: { team } }))
+    writeFileSync(join(directory, 'targets/web.yml'), JSON.stringify(groups))
+    expect(warnings()).toEqual([expect.stringMatching(/^the team Shop of Shop1:1 has no channel.*did you mean shop/)])
+  })
 })
 
 describe('the heartbeat', () => {
