@@ -56,6 +56,7 @@ export type ScrapeManagerSetup = Readonly<{
   offsetSeed: bigint
   userAgent: string
   runCheck?: ScrapeDependencies['runCheck']
+  isInMaintenance?: ScrapeDependencies['isInMaintenance']
   causeOfRequest?: ScrapeDependencies['causeOfRequest']
   areDetailsWanted?: ScrapeDependencies['areDetailsWanted']
   tenantLabel?: ScrapeDependencies['tenantLabel']
@@ -119,6 +120,7 @@ export class ScrapeManager {
       memory,
       userAgent: setup.userAgent,
       runCheck: setup.runCheck,
+      isInMaintenance: setup.isInMaintenance,
       causeOfRequest: setup.causeOfRequest,
       areDetailsWanted: setup.areDetailsWanted,
       tenantLabel: setup.tenantLabel,

@@ -19,7 +19,7 @@ export const objectiveWindowMs = 30 * dayMs
 export const objectiveMetrics = {
   /** A check's objective, such as 0.999. It has the labels of the check, and exists while the objective is set. */
   ofCheck: 'promhive_check_objective_ratio',
-  /** The time for which a failed check stands, which is its interval. It exists only while such a check fails. */
+  /** The interval of such a check. It exists only while the check fails outside of maintenance. */
   downtime: 'promhive_check_downtime_seconds',
   // The others are recorded for each objective for requests, and have `objectiveLabel`
   ofRequests: 'promhive_objective_ratio',
@@ -40,8 +40,20 @@ export const keptObjectiveMetricNames: readonly string[] = [
 /** The label that has the name of an objective for requests. */
 export const objectiveLabel = 'objective'
 
+export const objectiveNamePattern = /^[\w.-]{1,100}$/
+
 /** Stands for the range in an objective's query, as in Sloth. */
 export const windowPlaceholder = '{{.window}}'
+
+const placeholders = /\{\{\s*\.window\s*\}\}/g
+
+/** The PromQL for an objective's `failed` or `total` over a range such as `5m`. Its result has no labels. */
+export function rateQuery(query: string, range: string): string {
+  const withRange = query.trim().replace(placeholders, range)
+  if (withRange === query.trim()) return `sum(rate(${withRange}[${range}]))`
+  // The query may end with a comment
+  return withRange.includes('#') ? `sum(${withRange}\n)` : `sum(${withRange})`
+}
 
 /** An objective for requests, as it is written. */
 export type ObjectiveDefinition = Readonly<{
@@ -81,7 +93,8 @@ export type RequestObjective = Readonly<{
   remainingBudget: number | null
   /** About when its samples in the period begin; null if it has none. */
   dataStartMs: number | null
-  /** Null if it has been removed. */
+  isRemoved: boolean
+  /** Null if it has been removed, or its group is not the caller's. */
   source: ObjectiveSource | null
 }>
 

@@ -4,6 +4,7 @@
 //
 // Names such as 'rulefmt.Rule' are Prometheus' Go types, which appear in error messages. Generators (`Steps`) yield now
 // and then, so that a reload does not block the server. A `Reader` collects problems with their positions in the file.
+import type { ObjectiveDefinition } from '../../protocols/http/objectives.ts'
 import { appendAll } from '../core/base/append-all.ts'
 import { crc32c } from '../core/base/crc32c.ts'
 import { finishSteps, type Steps } from '../core/base/steps.ts'
@@ -41,6 +42,8 @@ import {
 import type { ValueOf, Where } from '../core/schema/schema.ts'
 import type { Dump } from '../core/schema/dump.ts'
 import { neverExpandedWarnings } from '../core/schema/variables.ts'
+import { rulesOfObjective } from './objectives/request-rules.ts'
+import { objectiveSchema, readObjective, repeatedObjective, type WrittenObjective } from './objectives/section.ts'
 import { rootPath, wholeSection } from './places.ts'
 
 /** Prometheus reads rule files with Go's yaml.v3. */
@@ -64,6 +67,7 @@ const group = struct('rulefmt.RuleGroup', {
   limit: field(int()),
   rules: alwaysPrinted(list(rule, '[]rulefmt.Rule')),
   labels: field(map(text())),
+  objectives: field(list(objectiveSchema)),
 })
 const ruleFile = struct('rulefmt.RuleGroups', { groups: alwaysPrinted(list(group, '[]rulefmt.RuleGroup')) })
 
@@ -127,7 +131,11 @@ export function* loadRuleFilesSteps(
     const result =
       previous?.stamp === content.stamp ? previous.result : yield* parseRuleFileSteps(content.text, file, options)
     known.set(file, { stamp: content.stamp, result })
-    for (const ruleGroup of result.groups) groups.push(ruleGroup)
+    for (const ruleGroup of result.groups) {
+      const message = repeatedObjective(ruleGroup, groups)
+      if (message !== null) problems.push({ file, line: 0, column: 0, path: '', message })
+      groups.push(ruleGroup)
+    }
     appendAll(problems, result.problems)
     appendAll(warnings, result.warnings)
   }
@@ -206,7 +214,8 @@ export function* parseRuleGroup(source: string, file: string, checks: RuleChecks
 
   const written = yield* readSteps(group, root, reader, rootPath)
   if (written === undefined) return { group: null, printed: null, problems: reader.problems }
-  if (written.rules.length === 0) reader.problemIn(written, 'rules', 'the group has no rules')
+  if (written.rules.length + written.objectives.length === 0)
+    reader.problemIn(written, 'rules', 'the group has no rules')
   const checked = yield* toGroup(written, checks, reader)
   return { group: checked, printed: group.print(written), problems: reader.problems }
 }
@@ -221,6 +230,18 @@ function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Re
     rules.push(toRule(writtenRule, reader))
     yield
   }
+
+  const objectives: ObjectiveDefinition[] = []
+  for (const writtenObjective of written.objectives) {
+    const objective = reader.isBroken(writtenObjective)
+      ? null
+      : toObjective(writtenObjective, objectives, checks, reader)
+    if (objective === null) continue
+    objectives.push(objective)
+    appendAll(rules, rulesOfObjective(objective, reader.placeOf(writtenObjective)))
+    yield
+  }
+
   return Object.freeze({
     name: written.name,
     file: reader.file,
@@ -229,7 +250,22 @@ function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Re
     limit: written.limit,
     labels: toPairs(written.labels),
     rules: Object.freeze(rules),
+    ...(objectives.length > 0 && { objectives }),
   })
+}
+
+/** Null after a problem. @param earlier the objectives before it in its group. */
+function toObjective(
+  written: WrittenObjective,
+  earlier: readonly ObjectiveDefinition[],
+  checks: RuleChecks,
+  reader: Reader,
+): ObjectiveDefinition | null {
+  const report = (where: Where, message: string): void =>
+    reader.problemIn(written, where, `objective ${quote(written.name)}: ${message}`)
+  if (earlier.some(({ name }) => name === written.name)) report('name', 'the group already has one of this name')
+  checkLabels(written.labels, checks, report)
+  return readObjective(written, checks.checkExpr, report)
 }
 
 /** The `spec` of a PrometheusRule, which has the form of a rule file; undefined for any other document. */

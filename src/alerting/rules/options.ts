@@ -4,6 +4,7 @@ import { hourMs } from '../../core/base/time/units.ts'
 import type { Metadata } from '../../core/model/metadata.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { ObjectiveDefinition } from '../../../protocols/http/objectives.ts'
 
 /**
  * Labels or annotations of a rule as written: `[name, value, name, value, …]` sorted by name, names unique. Unlike
@@ -16,9 +17,10 @@ export type RulePosition = Readonly<{ line: number; column: number }>
 
 /**
  * `built-in`: the rule comes with the program. `starter`: likewise, and it runs in place of an unedited copy that an
- * earlier release wrote into a file. The user's rules have no origin.
+ * earlier release wrote into a file. `objective`: it was generated from one of its group's objectives. The user's rules
+ * have no origin.
  */
-export type RuleOrigin = 'built-in' | 'starter'
+export type RuleOrigin = 'built-in' | 'starter' | 'objective'
 
 export type RecordingRuleOptions = Readonly<{
   kind: 'record'
@@ -68,7 +70,9 @@ export type RuleGroup = Readonly<{
   limit: number
   /** Labels of every rule; a rule's own label of the same name wins. */
   labels: RulePairs
+  /** Those that were written come first, and then those of the objectives. */
   rules: readonly RuleOptions[]
+  objectives?: readonly ObjectiveDefinition[]
   /**
    * The labels of the group's tenant. The group reads only series with these labels, and all its series and alerts get
    * them (owner.ts). Absent: it is unrestricted.

@@ -21,6 +21,7 @@ import {
   mayBurnTooFast,
   recentFastBurns,
   slowBurn,
+  waitsLabel,
   type BurnWindows,
 } from '../objectives/burn-rates.ts'
 import { successMetric } from './checks.ts'
@@ -33,8 +34,6 @@ const { ofCheck: objective, downtime } = objectiveMetrics
 const outageAlerts = 'alertname=~"SiteDown|PortDown|PingFailed|ProbeFailed|TargetDown"'
 /** What an alert has besides the labels of its target. */
 const alertLabels = 'alertname, alertstate, severity'
-/** Marks an element whose alert must not begin to fire yet. */
-const waitsLabel = 'promhive_waits'
 
 /** The time within which the alerts of one outage become pending. */
 const lagMs = 2 * minuteMs

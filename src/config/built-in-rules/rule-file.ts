@@ -2,9 +2,10 @@
 import { stringify } from 'yaml'
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { builtInFile } from '../../../protocols/http/saved-rules.ts'
-import type { AlertingRuleOptions, RuleGroup } from '../../alerting/rules/options.ts'
+import type { AlertingRuleOptions, RuleGroup, RuleOptions, RulePairs } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { mergePairs } from '../../core/model/label-changes.ts'
 import { labelsToObject } from '../../core/model/labels.ts'
 import { toPairs } from '../rule-files.ts'
 import type { BuiltInRule } from './rule.ts'
@@ -48,23 +49,27 @@ export function asRule(rule: BuiltInRule): AlertingRuleOptions {
   }
 }
 
-/** Prints alerting rules. Groups of the same name become one, because a file cannot repeat a name. */
+/** Groups of the same name become one, because a file cannot repeat a name. */
 export function groupsText(groups: readonly RuleGroup[]): string {
-  const printRule = (rule: AlertingRuleOptions) => ({
-    alert: rule.name,
-    expr: rule.expr,
-    for: rule.forMs > 0 ? printDuration(rule.forMs) : undefined,
-    keep_firing_for: rule.keepFiringForMs > 0 ? printDuration(rule.keepFiringForMs) : undefined,
-    labels: labelsToObject(rule.labels),
-    annotations: labelsToObject(rule.annotations),
-  })
+  const printRule = (rule: RuleOptions, groupLabels: RulePairs) => {
+    const labels = labelsToObject(mergePairs(groupLabels, rule.labels))
+    if (rule.kind === 'record') return { record: rule.name, expr: rule.expr, labels }
+    return {
+      alert: rule.name,
+      expr: rule.expr,
+      for: rule.forMs > 0 ? printDuration(rule.forMs) : undefined,
+      keep_firing_for: rule.keepFiringForMs > 0 ? printDuration(rule.keepFiringForMs) : undefined,
+      labels,
+      annotations: labelsToObject(rule.annotations),
+    }
+  }
   const byName = Map.groupBy(
     groups.filter(({ rules }) => rules.length > 0),
     ({ name }) => name,
   )
   const printed = Array.from(byName, ([name, namesakes]) => ({
     name,
-    rules: namesakes.flatMap(({ rules }) => rules.filter((rule) => rule.kind === 'alert').map(printRule)),
+    rules: namesakes.flatMap(({ rules, labels }) => rules.map((rule) => printRule(rule, labels))),
   }))
   return stringify({ groups: printed }, { lineWidth: 0, singleQuote: true })
 }

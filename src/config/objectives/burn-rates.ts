@@ -17,6 +17,9 @@ export const slowBurn: BurnWindows = { rate: 1, longMs: 3 * dayMs, shortMs: 6 * 
 /** Failures that come in bursts leave the short window between two of them, and each would page again. */
 export const burnKeepsFiringMs = 15 * minuteMs
 
+/** Marks an element of a result whose alert must not begin to fire yet. */
+export const waitsLabel = 'promhive_waits'
+
 /** The end of a summary, for a rule whose value is the burn rate. */
 export const burnText = 'its error budget {{ printf "%.1f" $value }} times as fast as its objective allows'
 

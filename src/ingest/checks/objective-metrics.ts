@@ -1,6 +1,5 @@
 // The series from which rules learn a check's objective, and how fast its error budget is spent.
 import { objectiveMetrics, parseObjectivePercent, ratioOfPercent } from '../../../protocols/http/objectives.ts'
-import type { CheckResult } from './result.ts'
 
 const gauge = (name: string, help: string, value: number): string =>
   `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${value}\n`
@@ -8,8 +7,9 @@ const gauge = (name: string, help: string, value: number): string =>
 /**
  * In Prometheus' text format; '' without a valid objective. A failure carries its own weight in seconds, so that a sum
  * of these samples is right after a change of the interval, and has none of the time in which no check ran.
+ * @param downtimeMs the check's interval if it has failed outside of maintenance, and otherwise 0.
  */
-export function printObjectiveMetrics(objective: string, intervalMs: number, state: CheckResult['state']): string {
+export function printObjectiveMetrics(objective: string, downtimeMs: number): string {
   const { value: percent, problem } = parseObjectivePercent(objective)
   if (problem !== null) return ''
 
@@ -18,6 +18,6 @@ export function printObjectiveMetrics(objective: string, intervalMs: number, sta
     'The share of the time that the check must be up.',
     ratioOfPercent(percent),
   )
-  if (state !== 'down') return ratio
-  return ratio + gauge(objectiveMetrics.downtime, 'The time for which this failed check stands.', intervalMs / 1000)
+  if (downtimeMs === 0) return ratio
+  return ratio + gauge(objectiveMetrics.downtime, 'The time for which this failed check stands.', downtimeMs / 1000)
 }

@@ -36,11 +36,18 @@ export async function runTargetCheck(
   return result
 }
 
-export function responseOfCheck({ url, allLabels, intervalMs }: Target, result: CheckResult): HttpResponse {
+export function responseOfCheck(
+  target: Target,
+  result: CheckResult,
+  { isInMaintenance }: ScrapeDependencies,
+): HttpResponse {
+  const { url, labels, allLabels, intervalMs } = target
+  const kind = kindOfAddress(url)
+  const isDowntime = result.state === 'down' && kind !== null && isInMaintenance?.(kind, labels) !== true
   const body = utf8Bytes(
-    printCheckMetrics(kindOfAddress(url), result) +
+    printCheckMetrics(kind, result) +
       printFormerNames(formerNamesOf(allLabels)) +
-      printObjectiveMetrics(labelValue(allLabels, settingLabels.objective), intervalMs, result.state),
+      printObjectiveMetrics(labelValue(allLabels, settingLabels.objective), isDowntime ? intervalMs : 0),
   )
   return { status: 200, headers, body, wireBytes: body.length }
 }

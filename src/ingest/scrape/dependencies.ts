@@ -1,6 +1,7 @@
 // The dependencies that scrapes share: per thread, and per job.
 import type { Logger } from '../../core/base/logger.ts'
 import type { Appender } from '../../core/model/appender.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import type { BodyMemory } from '../../core/ports/body-buffer.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { HttpClient } from '../../core/ports/http.ts'
@@ -35,6 +36,8 @@ export type ScrapeDependencies = Readonly<{
   userAgent: string
   /** Default: the scrapes of checks fail. */
   runCheck?: RunCheck | undefined
+  /** Whether a failure of this check is maintenance now, and so spends no error budget. Default: it never is. */
+  isInMaintenance?: ((kind: Check['kind'], labels: Labels) => boolean) | undefined
   /** Names the cause of a failed request, as a check would. Default: `connection failed`. */
   causeOfRequest?: ((thrown: unknown) => string) | undefined
   /** Whether all targets get the series of detail-series.ts. Default: only those with a label `__promhive_…`. */

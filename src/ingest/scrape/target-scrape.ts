@@ -218,7 +218,7 @@ export class TargetScrape {
         if (this.#target.check === null) response = await this.#request(bodyBuffer, signal)
         else {
           const result = await runTargetCheck(this.#target, this.#job, this.#deps, signal)
-          response = responseOfCheck(this.#target, result)
+          response = responseOfCheck(this.#target, result, this.#deps)
           verdict = { state: result.state, cause: result.cause, detail: result.detail }
         }
         bodyBytes = response.body.length

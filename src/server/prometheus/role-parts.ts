@@ -74,6 +74,8 @@ import type { QueryFunction } from '../../alerting/rules/querying.ts'
 import { tenantsOf } from '../../core/model/scope.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 import { batchCostMax } from '../../storage/query/rule-vectors.ts'
+import { covers } from '../../analysis/availability/maintenance/coverage.ts'
+import type { MaintenanceWindows } from '../../analysis/availability/maintenance/window.ts'
 import { deadRule } from '../../alerting/blind-spots/dead-rules.ts'
 import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { TargetPorts } from '../../core/ports/outside.ts'
@@ -93,6 +95,8 @@ export type RolePorts = Readonly<{
   withPast?: ((local: Queryable) => Queryable) | undefined
   /** The label whose values are the tenants; default: there are none. */
   scopeLabel?: () => string
+  /** Default: there is none. */
+  maintenance?: MaintenanceWindows
   /** The shared state that exists before the roles do, such as the sessions that users have ended. */
   sharedStates?: readonly SharedState[]
   resolver: Resolver
@@ -373,6 +377,10 @@ export function createScrapes(
         check.kind === 'cron'
           ? cron.judge(check)
           : runCheck(check, { prober, programs, clock, readSecretFile: secretReaderFor(check) }, checkSettings)),
+    isInMaintenance(kind, labels) {
+      const windows = ports.maintenance?.list(clock.nowMs(), clock.nowMs() + 1) ?? []
+      return windows.some((window) => covers(window, { kind: kind === 'http' ? 'site' : kind, labels }))
+    },
     causeOfRequest,
     areDetailsWanted: () => readsScrapeDetails(loaded()),
     tenantLabel: ports.scopeLabel,

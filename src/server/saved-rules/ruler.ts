@@ -6,6 +6,7 @@ import type { GroupAddress, GroupChange, RulerBackend } from '../../web/api/prom
 import { PromhiveError } from '../../core/base/errors.ts'
 import { joinName } from '../../config/saved/kinds.ts'
 import type { DocumentKey } from '../../config/saved/store.ts'
+import { repeatedObjective } from '../../config/objectives/section.ts'
 import { quote } from '../../core/model/labels.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
@@ -105,8 +106,10 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
       let index = 0
       // `currentText` is null for a new group
       const edit = async (currentText: string | null): Promise<CheckedGroup> => {
-        const { rules: currentRules, labels } =
+        const { rules: allRules, labels } =
           currentText === null ? { rules: [], labels: [] } : (await parse(deps, change, currentText)).group
+        // The rules of its objectives are not in the text
+        const currentRules = allRules.filter(({ origin }) => origin === undefined)
         if (replacedIndex === null && currentRules.some((rule) => rule.name === newRule.name))
           throw refusal(`it already has a rule ${quote(newRule.name)}. Choose another name, or edit that rule`)
 
@@ -151,17 +154,24 @@ async function parse(
   return { ...checked, group }
 }
 
-/** Returns `checked`, or throws if saving it in place of its earlier version would exceed the tenant's limits. */
+/**
+ * Returns `checked`, or throws if saving it in place of its earlier version would repeat an objective of the tenant, or
+ * exceed its limits.
+ */
 async function withinLimits(
   deps: RulerDependencies,
   { tenant, namespace }: GroupChange,
   checked: ValidGroup,
 ): Promise<ValidGroup> {
-  if (tenant === '') return checked
   const { group } = checked
-  const limit = limitOfTenant(deps.loaded().tenantLimits, tenant)
+  if (tenant === '' && group.objectives === undefined) return checked
   const currentGroups = await groupsOf(deps, tenant)
   const otherGroups = currentGroups.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name)
+  const repetition = repeatedObjective(group, otherGroups)
+  if (repetition !== null) throw refusal(repetition)
+  if (tenant === '') return checked
+
+  const limit = limitOfTenant(deps.loaded().tenantLimits, tenant)
   const newRuleCount = countRules([group, ...otherGroups])
 
   // A change that adds no rules is exempt from `rulesMax`. So after that limit was lowered, the tenant can still

@@ -31,7 +31,7 @@ function targetOf(name: string, row: Row): Target {
   const respond = (index: number): string => {
     const state = { x: 'down', '?': 'error' }[history[index]] ?? 'up'
     const metrics = kind === 'http' ? [['probe_http_status_code', state === 'up' ? 200 : 502]] : []
-    const objectiveText = printObjectiveMetrics(index >= since ? objective : '', intervalMs, state)
+    const objectiveText = printObjectiveMetrics(index >= since ? objective : '', state === 'down' ? intervalMs : 0)
     return printCheckMetrics(kind, { state, cause: 'timeout', detail: '', metrics }) + objectiveText
   }
   // Rows are in teams of their own, because outages of one team that begin together count as one

@@ -93,6 +93,7 @@ export function createRoles(context: StorageContext, history: ServerHistory | nu
     watcher: nodeWatcher(),
     environment: process.env,
     scopeLabel: context.scopeLabel,
+    maintenance: context.maintenance,
     sharedStates: [
       context.maintenance.records,
       context.keptAvailability.records,

@@ -86,6 +86,9 @@ describe('settings', () => {
     [site, { interval: '5m' }, 'lookback'],
     [site, { interval: '4m', timeout: '2m' }, 'lookback'],
     [site, { slowAbove: '10s' }, 'less than the timeout'],
+    [site, { objective: '100' }, 'allows no failure at all'],
+    [site, { objective: '0.999' }, 'Give 99.9'],
+    ['cron://a', { every: day, objective: '99' }, 'no setting "objective"'],
     [site, { behind: 'ruter' }, 'no machine or target has that name'],
   ])('refuses %s with %j', async (target, flags, message) => {
     const home = setUp()
@@ -95,15 +98,24 @@ describe('settings', () => {
 
   it('writes and lists them, and shortens the timeout of the job to a short interval', async () => {
     const home = setUp()
-    await home.add(site, { downAfter: '90s', interval: '5s', severity: 'warning', slowAbove: '500ms' })
+    await home.add(site, {
+      downAfter: '90s',
+      interval: '5s',
+      severity: 'warning',
+      slowAbove: '500ms',
+      objective: '99,9 %',
+    })
     expect(home.targets()[site]).toMatchObject({
       __promhive_down_after__: '1m30s',
       __scrape_interval__: '5s',
       __scrape_timeout__: '5s',
       __promhive_severity__: 'warning',
       __promhive_slow_above__: '500ms',
+      __promhive_objective__: '99.9',
     })
-    expect(await home.list()).toContain('--down-after=1m30s --interval=5s --severity=warning --slow-above=500ms')
+    expect(await home.list()).toContain(
+      '--down-after=1m30s --interval=5s --severity=warning --slow-above=500ms --objective=99.9',
+    )
   })
 
   it("allows the interval that the server's lookback does", async () => {

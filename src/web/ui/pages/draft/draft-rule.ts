@@ -199,7 +199,8 @@ export function draftOfRule(groupData: RulesData['groups'][number], rule: Alerti
   }
   const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
   const parameters = draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts })
-  if (saved !== undefined)
+  // The rule of an objective has no position in its group's text
+  if (saved !== undefined && rule.builtIn !== true)
     for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) }))
       parameters.set(key, String(value))
   return parameters

@@ -1,0 +1,113 @@
+// The rules of an objective for requests. Three record what its budget is computed from. The two alerts read the
+// counters themselves, so that a backtest can run them over the time before the objective was set.
+import { manualLink } from '../../../protocols/http/manual.ts'
+import {
+  budgetOfPercent,
+  objectiveLabel,
+  objectiveMetrics,
+  rateQuery,
+  ratioOfPercent,
+  type ObjectiveDefinition,
+} from '../../../protocols/http/objectives.ts'
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
+import type { AlertingRuleOptions, RuleOptions, RulePosition } from '../../alerting/rules/options.ts'
+import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
+import { minuteMs } from '../../core/base/time/units.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { mergePairs } from '../../core/model/label-changes.ts'
+import { labelsFromObject } from '../../core/model/labels.ts'
+import {
+  burnKeepsFiringMs,
+  burnsTooFast,
+  burnText,
+  fastBurns,
+  mayBurnTooFast,
+  recentFastBurns,
+  slowBurn,
+  waitsLabel,
+  type BurnWindows,
+} from './burn-rates.ts'
+
+const fastBurnAlert = 'ErrorBudgetBurnsFast'
+const recordedRange = '5m'
+/** The most steps in which a window is searched for the first requests. */
+const ageStepsMax = 360
+
+/** Without requests, or without a series of failed ones, it has no result. */
+function burnRate({ failed, total, percent }: ObjectiveDefinition, windowMs: number): string {
+  const range = printDuration(windowMs)
+  return `${rateQuery(failed, range)}\n  / (${rateQuery(total, range)} > 0) / ${budgetOfPercent(percent)}`
+}
+
+/**
+ * The share of a window that has passed since the counters appeared. Without this factor, a bad minute of a new service
+ * would count as a bad hour.
+ */
+function ageInWindow({ total }: ObjectiveDefinition, windowMs: number): string {
+  const stepMs = Math.max(minuteMs, windowMs / ageStepsMax)
+  const steps = `${printDuration(windowMs)}:${printDuration(stepMs)}`
+  const first = `min_over_time(timestamp(${rateQuery(total, recordedRange)})[${steps}])`
+  return `clamp_max((time() + ${stepMs / 1000} - ${first}) / ${windowMs / 1000}, 1)`
+}
+
+/** @param position that of the objective in its file. */
+export function rulesOfObjective(objective: ObjectiveDefinition, position: RulePosition): RuleOptions[] {
+  const { name, percent, failed, total } = objective
+  const labels = labelsFromObject({ ...objective.labels, [objectiveLabel]: name })
+  const ownSeries = `${objectiveLabel}="${name}"`
+
+  const record = (metric: string, expr: string): RuleOptions => ({
+    kind: 'record',
+    name: metric,
+    expr,
+    labels,
+    position,
+    origin: 'objective',
+  })
+
+  const overShort = (windowMs: number): string => burnRate(objective, windowMs)
+  const overLong = (windowMs: number): string => `${overShort(windowMs)}\n  * ${ageInWindow(objective, windowMs)}`
+  const alert = (alertName: string, severity: string, pairs: readonly BurnWindows[]): AlertingRuleOptions => ({
+    kind: 'alert',
+    name: alertName,
+    expr: burnsTooFast(pairs, overLong, overShort),
+    precondition: mayBurnTooFast(pairs, overShort),
+    forMs: 0,
+    keepFiringForMs: burnKeepsFiringMs,
+    labels: mergePairs(labels, ['severity', severity]),
+    annotations: labelsFromObject({
+      summary: `${name} spends ${burnText}`,
+      runbook_url: `{{ $externalURL }}/${manualLink('runbook-targets#an-error-budget-burns')}`,
+      // A counter of failures often exists only after the first one. The rule that records all requests is checked
+      [checkAnnotation]: 'false',
+      [ruleAnnotations.graph]:
+        `${objectiveMetrics.failedRate}{${ownSeries}} / ${objectiveMetrics.totalRate}{${ownSeries}} ` +
+        `> ${budgetOfPercent(percent)}`,
+    }),
+    position,
+    origin: 'objective',
+  })
+
+  const totalRate = rateQuery(total, recordedRange)
+  return [
+    record(objectiveMetrics.ofRequests, `vector(${ratioOfPercent(percent)})`),
+    record(objectiveMetrics.totalRate, totalRate),
+    record(objectiveMetrics.failedRate, `${rateQuery(failed, recordedRange)} or 0 * ${totalRate}`),
+    alert(fastBurnAlert, 'critical', fastBurns),
+    waitingFor(
+      recentFastBurns(`alertname="${fastBurnAlert}", ${ownSeries}`),
+      alert('ErrorBudgetBurnsSlowly', 'warning', [slowBurn]),
+    ),
+  ]
+}
+
+/** The rule's alert stays pending while `condition` has a result. */
+function waitingFor(condition: string, rule: AlertingRuleOptions): AlertingRuleOptions {
+  const mark = `label_replace(group(${condition}), "${waitsLabel}", "true", "", "") or on () vector(1)`
+  return {
+    ...rule,
+    expr: `(${rule.expr})\n* on () group_left (${waitsLabel}) (${mark})`,
+    labels: mergePairs(rule.labels, [waitsLabel, '']),
+    annotations: mergePairs(rule.annotations, [ruleAnnotations.staysPending, `{{ $labels.${waitsLabel} }}`]),
+  }
+}
