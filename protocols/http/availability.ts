@@ -30,6 +30,22 @@ export const outagesPath = `${availabilityPath}/outages`
 export const reportedKinds = ['site', 'tcp', 'tls', 'ping', 'probe', 'cron', 'machine', 'exporter'] as const
 export type ReportedKind = (typeof reportedKinds)[number]
 
+/** The parameters of the period. */
+export type PeriodRequest = Readonly<{
+  month?: string
+  days?: number
+  since?: string
+  until?: string
+  timezone?: string
+}>
+
+/** An absent list selects all. A former name selects the renamed target, unless another one has that name now. */
+export type ReportSelection = Readonly<{
+  targets?: readonly string[]
+  teams?: readonly string[]
+  kinds?: readonly ReportedKind[]
+}>
+
 /** The time in each state. Together they are the length of their day or period. */
 export type Durations = Readonly<{
   upMs: number

@@ -30,4 +30,4 @@ trial:
     src/storage/shards/shared,
     src/storage/query,
   ]
-availability: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]
+availability: [src/core/base, src/core/model, protocols, src/web/api/prometheus/time-text.ts]

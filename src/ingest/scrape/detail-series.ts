@@ -25,6 +25,7 @@ function samplesOf({ target, jobIntervalMs, cause, isWanted }: ScrapeDetails): S
   const samples: Sample[] = []
   const add = (name: string, value: number, ownLabels = labels): void =>
     void samples.push({ labels: reportLabels(name, ownLabels), value })
+  add(targetMetrics.interval, intervalMs / 1000)
   if (cause !== '') add(targetMetrics.cause, 1, withLabel(labels, 'cause', cause))
 
   const hasLongInterval = intervalMs > jobIntervalMs || intervalMs >= longIntervalMs

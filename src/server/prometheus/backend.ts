@@ -1,5 +1,6 @@
 // Answers the requests of the HTTP API (src/web/api/prometheus/backend.ts). Each request goes to the actor that owns
 // the data. Methods that need the storage are called only when it is ready; src/web/api sees to that.
+import type { AvailabilityService } from '../../analysis/availability/service.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { onFirstUse } from '../../core/base/first-use.ts'
@@ -34,6 +35,7 @@ import type { TargetLookup } from '../../core/model/targets/lookup.ts'
 import { changedTargets } from '../targets/changed-targets.ts'
 import type { TargetEditingDependencies } from '../targets/api-editor.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
+import { availabilityBackend, type AvailabilityDependencies } from '../availability/backend.ts'
 import { maintenanceBackend, type MaintenanceDependencies } from '../maintenance/backend.ts'
 import type { AvailabilityRetention } from '../storage/availability-retention.ts'
 import { withExtension } from '../../core/model/retention/extension.ts'
@@ -47,6 +49,7 @@ export type BackendDependencies = ReadDependencies &
   RulerDependencies &
   IncidentDependencies &
   MaintenanceDependencies &
+  AvailabilityDependencies &
   QueryCostsDependencies &
   TargetEditingDependencies &
   ApiBackend['life'] &
@@ -88,10 +91,14 @@ export type BackendDependencies = ReadDependencies &
 const settlingMsMax = 120_000
 const discoveryMs = 5_000
 
-export function apiBackend(deps: BackendDependencies): ApiBackend {
+/** The status page needs more of the reports than their routes do. */
+export type ServerBackend = ApiBackend & Readonly<{ availability: AvailabilityService }>
+
+export function apiBackend(deps: BackendDependencies): ServerBackend {
   const { settings } = deps
   const { queries, series } = readBackends(deps)
   const storage = storageBackend(deps, series)
+  const incidents = incidentsBackend(deps, series)
   const dashboardsBackend = dashboards({
     directory: settings.flags['web.dashboards'],
     dataDirectory: settings.dataDirectory,
@@ -123,7 +130,8 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     documents: deps.documents,
     backtests: backtestBackend(deps),
     diagnose: (request, signal) => diagnoseQuery(deps, request, signal),
-    incidents: incidentsBackend(deps, series),
+    incidents,
+    availability: availabilityBackend(deps, { series, incidents }),
     maintenance: maintenanceBackend(deps, series),
     keptAvailability: deps.keptAvailability,
     blindSpots: {

@@ -151,6 +151,11 @@ export class Read {
     return [...this.#lacks]
   }
 
+  /** Whether samples are missing for certain. Otherwise `lacks` only says what a hive cannot confirm. */
+  get isKnownIncomplete(): boolean {
+    return this.#isKnownIncomplete
+  }
+
   /** All warnings, including `lacks`. */
   get warnings(): readonly string[] {
     return [...this.#warnings, ...this.#lacks]

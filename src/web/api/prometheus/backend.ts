@@ -31,6 +31,7 @@ import type { AnnotationsBackend } from './annotations/routes.ts'
 import type { CronBackend } from './writes/cron-route.ts'
 import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
 import type { MaintenanceBackend } from './availability/maintenance-routes.ts'
+import type { AvailabilityBackend } from './availability/report-routes.ts'
 import type { KeptAvailabilityBackend } from './availability/retention-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
 import type { DocumentsBackend } from './rules/saved-document-routes.ts'
@@ -60,6 +61,7 @@ export interface ApiBackend {
   readonly diagnose: DiagnosisBackend
   /** The record of alerts, each from pending to resolved. */
   readonly incidents: IncidentsBackend
+  readonly availability: AvailabilityBackend
   /** The times in which downtime counts as maintenance. */
   readonly maintenance: MaintenanceBackend
   /** Whether the series of availability are kept for 400 days. */

@@ -27,6 +27,7 @@ import { diagnosisRoute } from './rules/diagnosis-route.ts'
 import { blindSpotRoutes } from './rules/blind-spot-routes.ts'
 import { incidentRoutes } from './rules/incident-routes.ts'
 import { maintenanceRoutes } from './availability/maintenance-routes.ts'
+import { availabilityRoutes } from './availability/report-routes.ts'
 import { keptAvailabilityRoutes } from './availability/retention-routes.ts'
 import { manageRoutes } from './manage-routes.ts'
 import { notices, type Notifications } from './notifications.ts'
@@ -267,6 +268,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(backtestRoutes),
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
+    ...availabilityRoutes(edge.backend),
     ...maintenanceRoutes(edge.backend, edge.options),
     ...keptAvailabilityRoutes(edge.backend, edge.options),
     removedTargetsRoute(edge.backend.targets),

@@ -1,5 +1,5 @@
 // The data of a panel as CSV, after its transformations. Numbers are not formatted, and times are in UTC.
-import { csvText } from '../browser/download.ts'
+import { csvText } from '../../../../protocols/http/csv.ts'
 import type { Item } from './fields.ts'
 import { isTimeSeries, joined, type Field, type Frame } from './frames.ts'
 import type { Cell } from './reduce.ts'

@@ -5,6 +5,7 @@ import { integer, record, ref, text, type Schema } from '../openapi-schemas.ts'
 import { addedTargets } from './added-targets-topic.ts'
 import { alertmanager, blindSpots, incidents } from './alerting-topics.ts'
 import { annotations } from './annotations-topic.ts'
+import { availability } from './availability-topic.ts'
 import { dashboards, savedRules } from './document-topics.ts'
 import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
 import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
@@ -22,6 +23,7 @@ export const ownTopics: readonly ApiTopic[] = [
   diskSpace,
   backtests,
   incidents,
+  availability,
   blindSpots,
   alertmanager,
   savedRules,

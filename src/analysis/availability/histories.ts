@@ -1,0 +1,159 @@
+// Reads the samples of targets, and applies the definition to them. The storage reduces the samples to runs, so little
+// arrives here. Nothing is cached, so a backfill, a deletion or a new maintenance window shows at once.
+//
+// A period is read in slices of time, and a slice in batches of targets. That bounds the memory, and the time for which
+// a storage worker is busy with one request.
+import { PromhiveError } from '../../core/base/errors.ts'
+import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
+import { dayMs } from '../../core/base/time/units.ts'
+import { labelsKey, labelValue, metricNameLabel, valuesKey, withLabel, type Labels } from '../../core/model/labels.ts'
+import { noRuns, type Runs } from '../../core/model/sample-runs.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
+import { cronRunsOf, type CronRun } from './cron-runs.ts'
+import { covers } from './maintenance/coverage.ts'
+import type { MaintenanceWindow, MaintenanceWindows } from './maintenance/window.ts'
+import { availabilityMetrics } from './series.ts'
+import type { ReportSource, Selector } from './source.ts'
+import { newestOf, spansWithin, worstOf, type Span } from './spans.ts'
+import { lastCheckIn, marginMs, statesOf } from './states.ts'
+import { isScraped, type Target, type TargetSeries } from './targets.ts'
+
+/** What happened to a target in one slice. */
+export type History = Readonly<{
+  target: Target
+  spans: readonly Span[]
+  cronRuns: readonly CronRun[]
+  /** The newest check of each of its series that has one. */
+  lastChecks: readonly Readonly<{ atMs: number; labels: Labels }>[]
+}>
+type RunsLookup = (metric: string, labels: Labels) => Runs
+
+const sliceMs = 45 * dayMs
+const namesPerBatch = 25
+/** 8 MB. A batch with more, because its targets flap, is divided. */
+const runsPerBatchMax = 250_000
+
+/** The oldest comes first. */
+export function slicesOf({ startMs, endMs }: HalfOpenRange): HalfOpenRange[] {
+  return Array.from({ length: Math.ceil((endMs - startMs) / sliceMs) }, (_, i) => ({
+    startMs: startMs + i * sliceMs,
+    endMs: Math.min(startMs + (i + 1) * sliceMs, endMs),
+  }))
+}
+
+export const withMargins = ({ startMs, endMs }: HalfOpenRange): HalfOpenRange => ({
+  startMs: startMs - marginMs,
+  endMs: endMs + marginMs,
+})
+
+/** Selects these metrics of the targets, and perhaps of others with similar labels. The targets must have series. */
+export function selectorOf(metrics: readonly string[], targets: readonly Target[]): Selector {
+  const labelSets = targets.flatMap(({ series }) => series.map(({ labels }) => labels))
+  const anyOf = (name: string) =>
+    matcherOfValues(name, [...new Set(labelSets.map((labels) => labelValue(labels, name)))])
+  return [matcherOfValues(metricNameLabel, metrics), anyOf('job'), anyOf('instance')]
+}
+
+export async function* readHistories(
+  source: ReportSource,
+  maintenance: MaintenanceWindows,
+  targets: readonly Target[],
+  slice: HalfOpenRange,
+): AsyncGenerator<History> {
+  const windows = maintenance.list(slice.startMs, slice.endMs)
+
+  /** @param batch lists of targets with the same name, which a selector does not tell apart. */
+  async function* readBatch(batch: readonly (readonly Target[])[]): AsyncGenerator<History> {
+    const runsMax = batch.length === 1 ? Infinity : runsPerBatchMax
+    const runsOf = await readRuns(source, batch.flat(), withMargins(slice), runsMax)
+    if (runsOf === null) {
+      yield* readBatch(batch.slice(0, batch.length >> 1))
+      yield* readBatch(batch.slice(batch.length >> 1))
+      return
+    }
+    for (const target of batch.flat()) {
+      yield historyOf(target, slice, runsOf, windows, source.replicaLabels)
+      await source.pause()
+    }
+  }
+
+  const stored = targets.filter(({ series }) => series.length > 0)
+  for (const alike of Map.groupBy(stored, (target) => metricsOf(target).join()).values()) {
+    const namesakes = [...Map.groupBy(alike, ({ name }) => name).values()]
+    for (let i = 0; i < namesakes.length; i += namesPerBatch) yield* readBatch(namesakes.slice(i, i + namesPerBatch))
+  }
+}
+
+function metricsOf({ kind }: Target): string[] {
+  const { up, probe, interval, deadline, lastReport, lastSuccess } = availabilityMetrics
+  if (isScraped(kind)) return [up, interval]
+  return kind === 'cron' ? [probe, interval, deadline, lastReport, lastSuccess] : [probe, interval]
+}
+
+/** Null if there are more than `runsMax`. The targets must need the same metrics. */
+async function readRuns(
+  source: ReportSource,
+  targets: readonly Target[],
+  range: HalfOpenRange,
+  runsMax: number,
+): Promise<RunsLookup | null> {
+  try {
+    const series = await source.runs(selectorOf(metricsOf(targets[0]!), targets), range, runsMax)
+    const byLabels = new Map(series.map(({ labels, runs }) => [labelsKey(labels), runs]))
+    return (metric, labels) => byLabels.get(labelsKey(withLabel(labels, metricNameLabel, metric))) ?? noRuns
+  } catch (thrown) {
+    if (Number.isFinite(runsMax) && thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE') return null
+    throw thrown
+  }
+}
+
+function historyOf(
+  target: Target,
+  slice: HalfOpenRange,
+  runsOf: RunsLookup,
+  windows: readonly MaintenanceWindow[],
+  replicaLabels: readonly string[],
+): History {
+  const { kind } = target
+  const checksOf = ({ labels }: TargetSeries): Runs =>
+    runsOf(isScraped(kind) ? availabilityMetrics.up : availabilityMetrics.probe, labels)
+  const windowsOf = ({ labels }: TargetSeries): MaintenanceWindow[] =>
+    windows.filter((window) => covers(window, { kind, labels, newestLabels: target.labels }))
+
+  const spansOf = (series: TargetSeries): readonly Span[] => {
+    const checks = checksOf(series)
+    const intervals = runsOf(availabilityMetrics.interval, series.labels)
+    return statesOf({ checks, intervals, owned: series, windows: checks.values.includes(0) ? windowsOf(series) : [] })
+  }
+  const replicas = Map.groupBy(target.series, ({ labels }) => valuesKey(labels, replicaLabels))
+  const spans = Array.from(replicas.values(), (series) => series.map(spansOf).reduce(newestOf)).reduce(worstOf)
+
+  const lastChecks = target.series.flatMap((series) => {
+    const range = { startMs: Math.max(series.startMs, slice.startMs), endMs: Math.min(series.endMs, slice.endMs) }
+    const atMs = lastCheckIn(checksOf(series), range)
+    return atMs === null ? [] : [{ atMs, labels: series.labels }]
+  })
+
+  const cronRuns = kind === 'cron' ? cronRunsIn(slice, target, runsOf, windowsOf) : []
+  return { target, spans: spansWithin(spans, slice), cronRuns, lastChecks }
+}
+
+/** A run that is late or fails during maintenance is left out. */
+function cronRunsIn(
+  slice: HalfOpenRange,
+  target: Target,
+  runsOf: RunsLookup,
+  windowsOf: (series: TargetSeries) => readonly HalfOpenRange[],
+): CronRun[] {
+  const samples = target.series.map((series) => ({
+    deadline: runsOf(availabilityMetrics.deadline, series.labels),
+    lastReport: runsOf(availabilityMetrics.lastReport, series.labels),
+    lastSuccess: runsOf(availabilityMetrics.lastSuccess, series.labels),
+    owned: series,
+  }))
+  const windows = target.series.flatMap(windowsOf)
+  const isIn = ({ startMs, endMs }: HalfOpenRange, atMs: number): boolean => startMs <= atMs && atMs < endMs
+  return cronRunsOf(samples).filter(
+    ({ atMs, result }) => isIn(slice, atMs) && (result === 'onTime' || !windows.some((window) => isIn(window, atMs))),
+  )
+}
