@@ -3,3 +3,4 @@ port: 9187
 prefix: pg_
 metric: pg_up
 up: pg_up
+dashboard: promhive-postgres

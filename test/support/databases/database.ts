@@ -1,8 +1,10 @@
 // What the real database servers of the tests share: a directory, a port on loopback, and an exporter.
 import { execFile } from 'node:child_process'
-import { chownSync } from 'node:fs'
+import { chownSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { freePort, Process, temporaryDirectory, until } from '../processes.ts'
+import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
+import { Process, temporaryDirectory, until } from '../processes.ts'
 
 const nobody = 65_534
 const isRoot = process.getuid?.() === 0
@@ -13,15 +15,23 @@ const unprivileged = (command: readonly string[]): readonly string[] =>
 
 export const exporterPassword = 'only-for-tests'
 
+const open = new Set<Database>()
+
+export async function closeDatabases(): Promise<void> {
+  await Promise.all([...open].map((database) => database.close()))
+}
+
 export abstract class Database {
   readonly #directory = temporaryDirectory()
   readonly #processes: Process[] = []
   #server: Process | undefined
+  #workTimer: NodeJS.Timeout | undefined
   protected readonly path = this.#directory.path
   readonly port: number
 
   constructor(port: number) {
     this.port = port
+    open.add(this)
     if (isRoot) chownSync(this.path, nobody, nobody)
   }
 
@@ -31,6 +41,9 @@ export abstract class Database {
   /** The flags and the environment of an exporter that logs in as docs/databases.md describes. */
   protected abstract exporterLogin(): Promise<Readonly<{ flags: string[]; env: Record<string, string> }>>
   protected abstract readonly pingText: string
+  /** A little of what an application does. */
+  protected abstract readonly workTexts: readonly string[]
+  abstract readonly exporter: string
   protected abstract readonly stopSignal: NodeJS.Signals
 
   /** Runs a program as the server's user, and returns its output. */
@@ -48,6 +61,13 @@ export abstract class Database {
     return started
   }
 
+  /** @returns the path of the new file. */
+  write(name: string, text: string): string {
+    const path = join(this.path, name)
+    writeFileSync(path, text)
+    return path
+  }
+
   send(text: string): Promise<string> {
     return this.run(this.clientCommand(text))
   }
@@ -55,6 +75,15 @@ export abstract class Database {
   /** Starts a client with a command that does not return, and so keeps a connection or a transaction open. */
   hold(text: string): Process {
     return this.spawn(this.clientCommand(text))
+  }
+
+  async work(): Promise<void> {
+    for (const text of this.workTexts) await this.send(text)
+  }
+
+  /** Works every five seconds until the database is closed. Like an application, it carries on after an error. */
+  keepWorking(): void {
+    this.#workTimer = setInterval(() => void this.work().catch(() => {}), 5_000)
   }
 
   async start(): Promise<void> {
@@ -68,15 +97,17 @@ export abstract class Database {
   }
 
   /** @returns the exporter's address. */
-  async startExporter(program: string, ...more: readonly string[]): Promise<string> {
+  async startExporter(more: readonly string[] = []): Promise<string> {
     const address = `127.0.0.1:${await freePort()}`
     const { flags, env } = await this.exporterLogin()
-    this.spawn([program, `--web.listen-address=${address}`, ...flags, ...more], env)
-    await until(program, async () => (await fetch(`http://${address}/metrics`)).text(), 60_000, 500)
+    this.spawn([this.exporter, `--web.listen-address=${address}`, ...flags, ...more], env)
+    await until(this.exporter, async () => (await fetch(`http://${address}/metrics`)).text(), 60_000, 500)
     return address
   }
 
   async close(): Promise<void> {
+    open.delete(this)
+    clearInterval(this.#workTimer)
     await this.stop()
     await Promise.all(this.#processes.map((one) => one.stop('SIGKILL')))
     this.#directory.remove()

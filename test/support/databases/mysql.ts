@@ -1,26 +1,30 @@
-// A real MariaDB, or the MySQL 8.4 whose programs are in the directory MYSQL_BIN. Both have a binary log.
-import { writeFileSync } from 'node:fs'
+// A real MariaDB or MySQL 8.4, with a binary log.
 import { join } from 'node:path'
-import { freePort } from '../processes.ts'
+import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
 import { Database, exporterPassword } from './database.ts'
+
+/** The directory with MySQL's programs. Without it, the server is MariaDB. */
+const mysqlBin = process.env['MYSQL_BIN']
+export const isMariadb = mysqlBin === undefined
+export const mysqlServer = mysqlBin === undefined ? '/usr/sbin/mariadbd' : join(mysqlBin, 'mysqld')
+export const mysqlExporter = process.env['MYSQLD_EXPORTER'] ?? 'prometheus-mysqld-exporter'
 
 export class Mysql extends Database {
   protected readonly pingText = 'SELECT 1'
+  protected readonly workTexts = ["INSERT INTO shop.orders (note) VALUES ('new'); SELECT count(*) FROM shop.orders"]
+  readonly exporter = mysqlExporter
   protected readonly stopSignal = 'SIGTERM'
   readonly #socket = `--socket=${join(this.path, 'socket')}`
   readonly #data = `--datadir=${join(this.path, 'data')}`
-  /** Undefined for MariaDB. */
-  readonly #mysqlBin: string | undefined
   readonly #flags: readonly string[]
 
-  private constructor(port: number, flags: readonly string[], mysqlBin: string | undefined) {
+  private constructor(port: number, flags: readonly string[]) {
     super(port)
     this.#flags = flags
-    this.#mysqlBin = mysqlBin
   }
 
-  static async primary(flags: readonly string[] = [], mysqlBin = process.env['MYSQL_BIN']): Promise<Mysql> {
-    const server = new Mysql(await freePort(), flags, mysqlBin)
+  static async primary(flags: readonly string[] = []): Promise<Mysql> {
+    const server = new Mysql(await freePort(), flags)
     await server.#install()
     await server.send(`
       CREATE USER replica@'127.0.0.1' IDENTIFIED BY '${exporterPassword}';
@@ -31,10 +35,9 @@ export class Mysql extends Database {
   }
 
   async replica({ delaySeconds = 0 } = {}): Promise<Mysql> {
-    const server = new Mysql(await freePort(), [], this.#mysqlBin)
+    const server = new Mysql(await freePort(), [])
     await server.#install()
 
-    const isMariadb = this.#mysqlBin === undefined
     const settings = [
       "HOST='127.0.0.1'",
       `PORT=${this.port}`,
@@ -50,14 +53,14 @@ export class Mysql extends Database {
 
   async #install(): Promise<void> {
     await this.run(
-      this.#mysqlBin === undefined
+      isMariadb
         ? ['mariadb-install-db', '--no-defaults', this.#data, '--auth-root-authentication-method=normal']
-        : [join(this.#mysqlBin, 'mysqld'), '--no-defaults', this.#data, '--initialize-insecure'],
+        : [mysqlServer, '--no-defaults', this.#data, '--initialize-insecure'],
     )
     await this.start()
 
     // Since 10.5, MariaDB shows the status of a replica only with a right of its own
-    const rights = `PROCESS, REPLICATION CLIENT${this.#mysqlBin === undefined ? ', REPLICA MONITOR' : ''}`
+    const rights = `PROCESS, REPLICATION CLIENT${isMariadb ? ', REPLICA MONITOR' : ''}`
     await this.send(`
       SET sql_log_bin = 0;
       CREATE USER prometheus@'127.0.0.1' IDENTIFIED BY '${exporterPassword}' WITH MAX_USER_CONNECTIONS 3;
@@ -67,19 +70,17 @@ export class Mysql extends Database {
   protected serverCommand(): string[] {
     const address = ['--bind-address=127.0.0.1', `--port=${this.port}`, this.#socket, '--skip-name-resolve']
     const flags = [this.#data, ...address, '--log-bin=binlog', `--server-id=${this.port}`, ...this.#flags]
-    return this.#mysqlBin === undefined
-      ? ['/usr/sbin/mariadbd', '--no-defaults', ...flags]
-      : [join(this.#mysqlBin, 'mysqld'), '--no-defaults', '--mysqlx=off', ...flags]
+    return [mysqlServer, '--no-defaults', ...(isMariadb ? [] : ['--mysqlx=off']), ...flags]
   }
 
   protected clientCommand(text: string): string[] {
-    const program = this.#mysqlBin === undefined ? 'mariadb' : join(this.#mysqlBin, 'mysql')
+    const program = mysqlBin === undefined ? 'mariadb' : join(mysqlBin, 'mysql')
     return [program, '--no-defaults', this.#socket, '--user=root', '--skip-column-names', `--execute=${text}`]
   }
 
   protected async exporterLogin() {
-    const path = join(this.path, 'exporter.cnf')
-    writeFileSync(path, `[client]\nuser=prometheus\npassword=${exporterPassword}\nhost=127.0.0.1\nport=${this.port}\n`)
+    const login = `[client]\nuser=prometheus\npassword=${exporterPassword}\nhost=127.0.0.1\nport=${this.port}\n`
+    const path = this.write('exporter.cnf', login)
     return { flags: [`--config.my-cnf=${path}`], env: {} }
   }
 }

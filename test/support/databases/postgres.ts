@@ -1,26 +1,24 @@
-// A real PostgreSQL with the settings of `initdb`. POSTGRES_BIN names the directory of another version than Debian's.
+// A real PostgreSQL with the settings of `initdb`.
 import { appendFileSync, globSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePort } from '../processes.ts'
+import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
+import type { Process } from '../processes.ts'
 import { Database, exporterPassword } from './database.ts'
 
 export const postgresBin = process.env['POSTGRES_BIN'] ?? globSync('/usr/lib/postgresql/*/bin').at(-1) ?? ''
+export const postgresExporter = process.env['POSTGRES_EXPORTER'] ?? 'prometheus-postgres-exporter'
 
 export class Postgres extends Database {
   protected readonly pingText = 'SELECT 1'
+  protected readonly workTexts = ["INSERT INTO orders (note) VALUES ('new'); SELECT count(*) FROM orders"]
+  readonly exporter = postgresExporter
   /** A fast shutdown, which does not wait for clients. */
   protected readonly stopSignal = 'SIGINT'
   readonly dataPath = join(this.path, 'data')
-  readonly #bin: string
-
-  private constructor(port: number, bin: string) {
-    super(port)
-    this.#bin = bin
-  }
 
   /** @param settings lines of postgresql.conf. */
-  static async primary(settings: readonly string[] = [], bin = postgresBin): Promise<Postgres> {
-    const server = new Postgres(await freePort(), bin)
+  static async primary(settings: readonly string[] = []): Promise<Postgres> {
+    const server = new Postgres(await freePort())
     await server.tool('initdb', '--no-sync', '--no-locale', '--auth=trust', '--username=postgres', server.dataPath)
     await server.#startWith(settings)
     await server.send(`CREATE USER prometheus PASSWORD '${exporterPassword}' IN ROLE pg_monitor`)
@@ -30,7 +28,7 @@ export class Postgres extends Database {
 
   /** @param slot the name of a replication slot to create and use. */
   async replica(settings: readonly string[] = [], slot?: string): Promise<Postgres> {
-    const server = new Postgres(await freePort(), this.#bin)
+    const server = new Postgres(await freePort())
     const slotFlags = slot === undefined ? [] : ['--create-slot', `--slot=${slot}`]
     const flags = ['--write-recovery-conf', '--checkpoint=fast', '--no-sync', ...slotFlags]
     await server.tool('pg_basebackup', ...this.#login(), `--pgdata=${server.dataPath}`, ...flags)
@@ -39,13 +37,14 @@ export class Postgres extends Database {
   }
 
   tool(name: string, ...args: readonly string[]): Promise<string> {
-    return this.run([join(this.#bin, name), ...args])
+    return this.run([join(postgresBin, name), ...args])
   }
 
   /** Keeps connections open in one process. */
-  holdConnections(count: number, scriptPath: string) {
+  holdConnections(count: number): Process {
+    const scriptPath = this.write('wait.sql', '\\sleep 10 s\n')
     const flags = ['--no-vacuum', `--client=${count}`, '--time=7200', `--file=${scriptPath}`]
-    return this.spawn([join(this.#bin, 'pgbench'), ...this.#login(), ...flags])
+    return this.spawn([join(postgresBin, 'pgbench'), ...this.#login(), ...flags])
   }
 
   #login(): string[] {
@@ -59,11 +58,11 @@ export class Postgres extends Database {
   }
 
   protected serverCommand(): string[] {
-    return [join(this.#bin, 'postgres'), '-D', this.dataPath]
+    return [join(postgresBin, 'postgres'), '-D', this.dataPath]
   }
 
   protected clientCommand(text: string): string[] {
-    return [join(this.#bin, 'psql'), ...this.#login(), '--no-psqlrc', '--tuples-only', `--command=${text}`]
+    return [join(postgresBin, 'psql'), ...this.#login(), '--no-psqlrc', '--tuples-only', `--command=${text}`]
   }
 
   protected async exporterLogin() {
