@@ -81,7 +81,8 @@ rows:
         queries:
           by index: |
             sum(rate(
-              mysql_global_status_handlers_total{instance="$instance", handler=~"read_(key|next|prev)"}[$__rate_interval]
+              mysql_global_status_handlers_total{instance="$instance", handler=~"read_(key|next|prev)"}
+              [$__rate_interval]
             ))
           by table scan: |
             rate(mysql_global_status_handlers_total{instance="$instance", handler="read_rnd_next"}[$__rate_interval])

@@ -103,6 +103,8 @@ describe.skipIf(missing)(`databases ${missing}`, { concurrent: true, timeout: 60
 
   // Each fault has a job of its own, because the rules for replication relate the servers of one job
   it.each(faults)('$name: one page from $alert, which resolves', async ({ name, alert, cause }) => {
+    // So that the servers are not all set up at the same moment
+    await sleep(faults.findIndex((fault) => fault.name === name) * 8_000)
     const repair = await cause(async (database, role, exporterFlags) => {
       await add(await database.startExporter(exporterFlags), `--name=${name}-${role}`, `--job=${name}`)
     })

@@ -16,6 +16,8 @@ export class Mysql extends Database {
   protected readonly stopSignal = 'SIGTERM'
   readonly #socket = `--socket=${join(this.path, 'socket')}`
   readonly #data = `--datadir=${join(this.path, 'data')}`
+  /** At its start, a server deletes the temporary tables that it finds, also those of others. */
+  readonly #temporary = `--tmpdir=${this.path}`
   readonly #flags: readonly string[]
 
   private constructor(port: number, flags: readonly string[]) {
@@ -54,8 +56,14 @@ export class Mysql extends Database {
   async #install(): Promise<void> {
     await this.run(
       isMariadb
-        ? ['mariadb-install-db', '--no-defaults', this.#data, '--auth-root-authentication-method=normal']
-        : [mysqlServer, '--no-defaults', this.#data, '--initialize-insecure'],
+        ? [
+            'mariadb-install-db',
+            '--no-defaults',
+            this.#data,
+            this.#temporary,
+            '--auth-root-authentication-method=normal',
+          ]
+        : [mysqlServer, '--no-defaults', this.#data, this.#temporary, '--initialize-insecure'],
     )
     await this.start()
 
@@ -69,7 +77,14 @@ export class Mysql extends Database {
 
   protected serverCommand(): string[] {
     const address = ['--bind-address=127.0.0.1', `--port=${this.port}`, this.#socket, '--skip-name-resolve']
-    const flags = [this.#data, ...address, '--log-bin=binlog', `--server-id=${this.port}`, ...this.#flags]
+    const flags = [
+      this.#data,
+      this.#temporary,
+      ...address,
+      '--log-bin=binlog',
+      `--server-id=${this.port}`,
+      ...this.#flags,
+    ]
     return [mysqlServer, '--no-defaults', ...(isMariadb ? [] : ['--mysqlx=off']), ...flags]
   }
 
