@@ -20,12 +20,16 @@ tests:
   - name: a replica loses its connection, is retired, or is promoted, and a backup ends
     interval: 1m
     input_series:
-      - { series: 'pg_up{job="broken", instance="a", team="shop"}', values: 1x30 }
-      - { series: 'pg_settings_in_hot_standby{job="broken", instance="a", team="shop"}', values: '0x30' }
-      - { series: 'pg_settings_in_hot_standby{job="broken", instance="b", team="shop", machine="m"}', values: 1x30 }
-      - series: pg_stat_replication_pg_current_wal_lsn_bytes{job="broken", instance="a", team="shop", pid="1", state="streaming"}
+      - { series: 'pg_up{job="lost", instance="a", team="x"}', values: 1x30 }
+      - { series: 'pg_settings_in_hot_standby{job="lost", instance="a", team="x"}', values: '0x30' }
+      - { series: 'pg_settings_in_hot_standby{job="lost", instance="b", team="x", machine="m"}', values: 1x30 }
+      - series: >-
+          pg_stat_replication_pg_current_wal_lsn_bytes{
+          job="lost", instance="a", team="x", pid="1", state="streaming"}
         values: 1x4 stale
-      - series: pg_stat_replication_pg_current_wal_lsn_bytes{job="broken", instance="a", team="shop", pid="2", state="streaming"}
+      - series: >-
+          pg_stat_replication_pg_current_wal_lsn_bytes{
+          job="lost", instance="a", team="x", pid="2", state="streaming"}
         values: _x15 1x15
       - { series: 'pg_up{job="retired", instance="a"}', values: 1x30 }
       - { series: 'pg_settings_in_hot_standby{job="retired", instance="a"}', values: '0x30' }
@@ -42,14 +46,16 @@ tests:
         values: _x5 1x25
       - { series: 'pg_up{job="backup", instance="a"}', values: 1x30 }
       - { series: 'pg_settings_in_hot_standby{job="backup", instance="a"}', values: '0x30' }
-      - series: pg_stat_replication_pg_current_wal_lsn_bytes{job="backup", instance="a", application_name="pg_basebackup", state="streaming"}
+      - series: >-
+          pg_stat_replication_pg_current_wal_lsn_bytes{
+          job="backup", instance="a", application_name="pg_basebackup", state="streaming"}
         values: 1x4 stale
     alert_rule_test:
       - { eval_time: 9m, alertname: PostgresReplicationBroken }
       - eval_time: 12m
         alertname: PostgresReplicationBroken
         exp_alerts:
-          - exp_labels: { job: broken, instance: a, team: shop, severity: warning }
+          - exp_labels: { job: lost, instance: a, team: x, severity: warning }
             exp_annotations: { summary: A replica is no longer connected to PostgreSQL at a }
       - { eval_time: 18m, alertname: PostgresReplicationBroken }
 
@@ -62,7 +68,8 @@ tests:
       - { series: 'pg_settings_recovery_min_apply_delay_seconds{job="new", instance="delayed"}', values: 3600x12 }
       - series: pg_stat_replication_pg_current_wal_lsn_bytes{job="old", instance="a", server="s", slot_name="7"}
         values: 1000+100x12
-      - { series: 'pg_stat_replication_pg_wal_lsn_diff{job="old", instance="a", server="s", slot_name="7"}', values: 900x12 }
+      - series: pg_stat_replication_pg_wal_lsn_diff{job="old", instance="a", server="s", slot_name="7"}
+        values: 900x12
       - { series: 'pg_settings_in_hot_standby{job="old", instance="b", server="s"}', values: 1x12 }
       - { series: 'pg_settings_recovery_min_apply_delay_seconds{job="old", instance="b", server="s"}', values: '0x12' }
       - { series: 'pg_stat_replication_pg_current_wal_lsn_bytes{job="old delayed", instance="a"}', values: 1000+100x12 }

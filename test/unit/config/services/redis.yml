@@ -33,7 +33,8 @@ tests:
         values: _x7 1x6 stale
       - series: redis_instance_info{instance="a", role="master", maxmemory_policy="allkeys-lru"}
         values: _x14 1x6 stale
-      - { series: 'redis_instance_info{instance="a", role="master", maxmemory_policy="volatile-lru"}', values: _x21 1x19 }
+      - series: redis_instance_info{instance="a", role="master", maxmemory_policy="volatile-lru"}
+        values: _x21 1x19
       - { series: 'redis_db_keys_expiring{instance="a", db="db0"}', values: 0x20 5x6 0x12 }
     alert_rule_test:
       - { eval_time: 6m, alertname: RedisMemoryNearLimit }
