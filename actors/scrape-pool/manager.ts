@@ -25,6 +25,7 @@ import { scrapeMetrics } from '../../src/ingest/scrape/metrics.ts'
 import type { ScrapeFeatures, ScrapeOptions } from '../../src/ingest/scrape/options.ts'
 import { probeTarget } from '../../src/ingest/scrape/probe.ts'
 import { jobDependencies, type FailureLog, type ScrapeDependencies } from '../../src/ingest/scrape/dependencies.ts'
+import type { FamilyMetadata } from '../../src/ingest/scrape/series-cache.ts'
 import type { TargetScrape } from '../../src/ingest/scrape/target-scrape.ts'
 import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
 import type { ActiveTarget, DroppedTarget, RelabelStep, TargetMetadata } from '../../protocols/bus/status.ts'
@@ -295,19 +296,30 @@ export class ScrapeManager {
     return Object.fromEntries(this.scrapePools().map((name) => [name, this.#jobs.get(name)!.pool.droppedCount]))
   }
 
-  /** Leaves out targets without metadata. @param metric the name of a family. */
-  *metadata(metric = allMetrics): Iterable<TargetMetadata> {
-    for (const name of this.scrapePools()) {
-      for (const scrape of this.#jobs.get(name)!.pool.active()) {
-        const entries = scrape.metadata()
-        const matching = metric === allMetrics ? entries : entries.filter((entry) => entry.family === metric)
-        if (matching.length === 0) continue
-        yield {
-          target: scrape.target.labels,
-          entries: matching.map(({ family, type, help, unit }) => ({ type, help, unit, metric: family })),
-        }
+  /**
+   * Leaves out targets without metadata. Targets with the same metadata may share their list of entries.
+   * @param metric the name of a family.
+   */
+  async metadata(metric = allMetrics): Promise<TargetMetadata[]> {
+    return (await takeSlices(this.#metadataSteps(metric), this.#setup.clock))!.value
+  }
+
+  *#metadataSteps(metric: string): Steps<TargetMetadata[]> {
+    const scrapes = this.scrapePools().flatMap((name) => [...this.#jobs.get(name)!.pool.active()])
+    const entriesByFamilies = new Map<readonly FamilyMetadata[], TargetMetadata['entries']>()
+    const found: TargetMetadata[] = []
+    for (const scrape of scrapes) {
+      const families = scrape.metadata()
+      let entries = entriesByFamilies.get(families)
+      if (entries === undefined) {
+        const matching = metric === allMetrics ? families : families.filter(({ family }) => family === metric)
+        entries = matching.map(({ family, type, help, unit }) => ({ type, help, unit, metric: family }))
+        entriesByFamilies.set(families, entries)
       }
+      if (entries.length > 0) found.push({ target: scrape.target.labels, entries })
+      yield
     }
+    return found
   }
 
   /** The result of each relabelling rule of a pool for these labels. Throws NOT_FOUND. */

@@ -16,7 +16,14 @@ import { emptyLayout, type Layout } from './layout.ts'
 import { aligned, readAligned } from './layout-aligned.ts'
 import { readChanged } from './layout-changes.ts'
 import { LayoutScan, type LayoutRules } from './layout-scan.ts'
-import { measureMetadata, metadataLines, readMetadata, type MetadataLines } from './layout-metadata.ts'
+import {
+  measureMetadata,
+  metadataDigest,
+  metadataLines,
+  readMetadata,
+  sharedMetadata,
+  type MetadataLines,
+} from './layout-metadata.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import {
   noMetadata,
@@ -43,6 +50,8 @@ export class LayoutScrape implements SeriesCache {
   /** False after a failed scrape, when all series have their staleness marker already. */
   #isLive = false
   #metadataSize: MetadataSize = noMetadata
+  /** Null until a request needs it, so that scrapes do not pay for it. */
+  #metadataDigest: string | null = null
   /**
    * Metadata from failed scrapes. As in Prometheus, the metadata that was read before the error is reported, although
    * no sample is stored.
@@ -128,6 +137,7 @@ export class LayoutScrape implements SeriesCache {
     const metadataSize = yield* measureMetadata(newLayout, scan.dialect)
     this.#layout = yield* newLayout.compress()
     this.#metadataSize = metadataSize
+    this.#metadataDigest = null
     // The ended series may be released only now, because the old layout has still referred to them.
     this.#vanishedHandles = this.#vanishedHandles.concat(scan.vanished)
   }
@@ -158,6 +168,7 @@ export class LayoutScrape implements SeriesCache {
     this.#layout.forEachSeries((handle) => this.#appender.release(handle))
     this.#layout = emptyLayout
     this.#metadataSize = noMetadata
+    this.#metadataDigest = null
     this.#failedMetadata = null
     this.#isLive = false
   }
@@ -167,7 +178,11 @@ export class LayoutScrape implements SeriesCache {
   }
 
   metadata(): readonly FamilyMetadata[] {
-    const families = readMetadata(this.#layout, this.#layoutDialect, this.#failedMetadata)
+    this.#metadataDigest ??= metadataDigest(this.#layout, this.#layoutDialect)
+    const families =
+      this.#failedMetadata === null
+        ? sharedMetadata(this.#layout, this.#layoutDialect, this.#metadataDigest)
+        : readMetadata(this.#layout, this.#layoutDialect, this.#failedMetadata)
     // `storedNames` renames families as metric relabelling has renamed their series. It is null without rules.
     return this.#labels.storedNames?.apply(families) ?? families
   }

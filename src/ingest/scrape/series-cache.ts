@@ -32,7 +32,7 @@ export interface SeriesCache {
   forgetRefused(): void
   /** Releases all handles. */
   release(): void
-  /** The metadata of the target's families. It is computed at each call, because it is rarely needed. */
+  /** The metadata of the target's families. Targets with the same metadata may return the same list. */
   metadata(): readonly FamilyMetadata[]
   metadataSize(): MetadataSize
 }

@@ -275,8 +275,8 @@ export class Roles {
       ...this.#notifyDiscovery.troubles().map((trouble) => ({ of: 'notify' as const, ...trouble })),
     ])
     control.handle(channels.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
-    control.handle(channels.metadata, (metric) => [...scrapes.metadata(metric)])
-    control.handle(channels.jobMetadata, (metric) => metadataOfJobs(scrapes.metadata(metric)))
+    control.handle(channels.metadata, (metric) => scrapes.metadata(metric))
+    control.handle(channels.jobMetadata, async (metric) => metadataOfJobs(await scrapes.metadata(metric)))
     control.handle(channels.ruleGroups, () => rules.groups())
     control.handle(channels.alertmanagers, () => notifier.alertmanagers())
 

@@ -91,13 +91,17 @@ type EntriesByMetric = Map<string, TargetMetadata['entries'][number][]>
 /** Removes duplicate metadata within each job. The targets of the result have only the label `job`. */
 export function metadataOfJobs(metadata: Iterable<TargetMetadata>): TargetMetadata[] {
   const seenByJob = new Map<string, EntriesByMetric>()
+  // Most targets of a job share one list of entries
+  const listsByJob = new Map<string, Set<TargetMetadata['entries']>>()
   const distinct: TargetMetadata[] = []
   for (const { target: labels, entries } of metadata) {
     const target = onlyLabels(labels, jobLabel)
     const jobKey = labelsKey(target)
-    const byMetric: EntriesByMetric = seenByJob.get(jobKey) ?? new Map()
-    seenByJob.set(jobKey, byMetric)
+    const seenLists = listsByJob.getOrInsertComputed(jobKey, () => new Set())
+    if (seenLists.has(entries)) continue
+    seenLists.add(entries)
 
+    const byMetric = seenByJob.getOrInsertComputed(jobKey, () => new Map())
     for (const entry of entries) {
       const seenEntries = byMetric.get(entry.metric) ?? []
       const isDuplicate = seenEntries.some(

@@ -422,14 +422,29 @@ it('metadata, by target', async () => {
   await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(intervalMs)
-  expect([...rig.manager.metadata('a')]).toEqual([
+  expect(await rig.manager.metadata('a')).toEqual([
     {
       target: ['instance', 'h:1', 'job', 'j'],
       entries: [{ metric: 'a', type: 'gauge', help: 'Some\nhelp', unit: '' }],
     },
   ])
-  expect([...rig.manager.metadata()][0]!.entries).toHaveLength(2)
+  expect((await rig.manager.metadata())[0]!.entries).toHaveLength(2)
   expect(await rig.metric('prometheus_target_metadata_cache_entries')).toBe(2)
+})
+
+it('targets with the same metadata share it, until one of them changes', async () => {
+  const rig = new Rig()
+  let helpOfFirst = 'Same'
+  rig.page = (url) => ({ text: `# HELP a ${url.includes('h:1') ? helpOfFirst : 'Same'}\na 1\n` })
+  await rig.manager.applyConfig([rig.job()])
+  rig.manager.updateTargets('j', [group('h:1'), group('h:2')])
+  await rig.clock.advance(intervalMs)
+  const [first, second] = await rig.manager.metadata()
+  expect(first.entries).toBe(second.entries)
+
+  helpOfFirst = 'Else'
+  await rig.clock.advance(intervalMs)
+  expect((await rig.manager.metadata()).map(({ entries }) => entries[0].help).sort()).toEqual(['Else', 'Same'])
 })
 
 it('targets that other nodes scrape are handed over and taken over without an end of their series', async () => {
