@@ -79,6 +79,7 @@ Monitor your machines:
   rules         print the built-in alerting rules
   notify        add, list, test and remove the channels of notifications
   status        show which targets are down, and which alerts fire
+  report        say how available each target was, as a table, CSV or JSON
   dismiss       say that what a blind spot misses is gone on purpose
   user          add, list, change and remove the people who may log in
   check         check the files of the configuration
@@ -115,6 +116,7 @@ async function run() {
   if (command === 'cluster') return (await load('tool')).cluster(args)
   if (['init', 'add', 'remove', 'list', 'rules', 'notify', 'status', 'dismiss', 'check'].includes(command))
     return (await load('tool')).setup(command, args)
+  if (command === 'report') return (await load('tool')).report(args)
   if (command === 'user') return (await load('tool')).user(args)
   if (command === 'backup' || command === 'restore') return (await load('tool')).backup(command, args)
   if (command === 'export') return (await load('tool')).exportSaved(args)

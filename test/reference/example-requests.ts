@@ -38,6 +38,7 @@ export async function exchangeExamples({
 
   for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards, annotations])
     await topic(clientOf(url))
+  await availability(clientOf(url))
   await blindSpots(clientOf(url), url, alertmanagerUrl)
   await trial(clientOf(trialUrl))
   await addedTargets(clientOf(url), exporterAddress)
@@ -138,6 +139,11 @@ async function incidents(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/incidents/{id}/markdown', { id })
   await ask('GET /api/promhive/incidents/summary', { timezone: 'Europe/Berlin' })
   await ask('GET /api/promhive/incidents/notifications')
+}
+
+async function availability(ask: Ask): Promise<void> {
+  const { data } = await ask('GET /api/promhive/availability', { days: '1', timezone: 'Europe/Berlin' })
+  await ask('GET /api/promhive/availability/outages', { target: data.targets[0].id, days: '1' })
 }
 
 async function blindSpots(ask: Ask, url: string, alertmanagerUrl: string): Promise<void> {

@@ -39,6 +39,11 @@ export async function setup(
   return run(targetCommands[`${name}Command`], argv)
 }
 
+/** Runs a command line of `promhive report`. */
+export async function report(argv: readonly string[]): Promise<number> {
+  return run((await import('../report/command.ts')).reportCommand, argv)
+}
+
 /** Runs a command line of `promhive user`. */
 export async function user(argv: readonly string[]): Promise<number> {
   return run((await import('../user/command.ts')).userCommand, argv)
@@ -77,6 +82,7 @@ export async function completion(
   const { checkCommand, dismissCommand, statusCommand } = await import('../status/command.ts')
   const { backupCommand, restoreCommand } = await import('../backup/command.ts')
   const { exportCommand } = await import('../export/command.ts')
+  const { reportCommand } = await import('../report/command.ts')
   const { notifyCommand } = await import('../notify/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   const { userCommand } = await import('../user/command.ts')
@@ -90,6 +96,7 @@ export async function completion(
         rules: rulesCommand(io),
         notify: notifyCommand(io, setExitCode),
         status: statusCommand(io),
+        report: reportCommand(io),
         dismiss: dismissCommand(io),
         check: checkCommand(io, setExitCode),
         export: exportCommand(io, setExitCode),
