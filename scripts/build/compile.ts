@@ -35,6 +35,7 @@ export async function compile(target: string): Promise<void> {
 
   try {
     const configuration = join(directory, 'prometheus.yml')
+    const alertmanagerFile = join(directory, 'alertmanager.yml')
     const address = `127.0.0.1:${await freePort()}`
     writeFileSync(configuration, configurationOf(address))
 
@@ -63,14 +64,13 @@ export async function compile(target: string): Promise<void> {
         response.end()
       }).listen(0, '127.0.0.1')
       await new Promise((resolve) => receiver.once('listening', resolve))
-      const file = join(directory, 'alertmanager.yml')
       const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`
       writeFileSync(
-        file,
+        alertmanagerFile,
         `route: {receiver: a, group_wait: 100ms}\nreceivers: [{name: a, webhook_configs: [{url: '${url}'}]}]\n`,
       )
       const flags = [
-        `--config.file=${file}`,
+        `--config.file=${alertmanagerFile}`,
         `--storage.path=${directory}/alerts`,
         `--web.listen-address=${address}`,
         '--cluster.listen-address=',
@@ -91,6 +91,7 @@ export async function compile(target: string): Promise<void> {
 
     await exitOf(run(['tool', 'check', 'config', configuration], true))
     await runAlertmanager()
+    await exitOf(run(['amtool', 'check-config', alertmanagerFile], true))
     await serve('SIGTERM', false)
     await serve('SIGKILL', false)
     await serve('SIGTERM', true)

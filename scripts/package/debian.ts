@@ -37,7 +37,11 @@ export function writeDebianPackage(tree: string, stage: string, file: string, op
   cpSync(join(tree, 'examples/promhive-init.service'), prepared('usr/lib/systemd/system/promhive.service'))
   const licences = ['LICENSE', 'THIRD-PARTY-LICENSES'].map((name) => readFileSync(join(tree, name), 'utf8'))
   writeFileSync(prepared('usr/share/doc/promhive/copyright'), licences.join('\n'))
-  writeFileSync(prepared('usr/share/bash-completion/completions/promhive'), 'eval "$(promhive completion bash)"\n')
+  // The tree's own Node may be for another processor
+  const completion = execFileSync(process.execPath, [join(tree, 'src/cli/promhive.js'), 'completion', 'bash'], {
+    env: { ...process.env, PROMHIVE_KEEP_CODE_WHEN: 'never' },
+  })
+  writeFileSync(prepared('usr/share/bash-completion/completions/promhive'), completion)
   writeFileSync(prepared('usr/bin/promhive'), launcher, { mode: 0o755 })
   renameSync(tree, prepared('usr/lib/promhive'))
   mkdirSync(prepared('etc/promhive'))

@@ -10,7 +10,7 @@ import { trialFlagTable } from '../../analysis/trial/flags.ts'
 /** @param others returns the command lines of all commands that are not servers, by name. */
 export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Record<string, Command>>>): Command {
   return new Command('promhive completion')
-    .description('Prints a script that completes commands and flags. In ~/.bashrc: eval "$(promhive completion bash)"')
+    .description('Prints a script that completes commands and flags. Save it to a file that your shell loads.')
     .addArgument(new Argument('<shell>').choices(shells))
     .exitOverride()
     .showHelpAfterError('Try --help.')
