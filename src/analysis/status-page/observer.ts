@@ -1,0 +1,176 @@
+// Gathers what the page shows. This is the only place where private data becomes a `PublicStatus`, so it copies each
+// field by name.
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import { statusPageLimits } from '../../../protocols/http/status-page.ts'
+import { sha256Hex } from '../../core/base/digests.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import { largest } from '../../core/base/extremes.ts'
+import { dayMs } from '../../core/base/time/units.ts'
+import { metricNameLabel, type Labels } from '../../core/model/labels.ts'
+import { equals, type Matcher } from '../../core/model/matcher.ts'
+import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
+import { within, type Clock } from '../../core/ports/clock.ts'
+import { covers } from '../availability/maintenance/coverage.ts'
+import type { MaintenanceWindow, MaintenanceWindows } from '../availability/maintenance/window.ts'
+import { availabilityMetrics } from '../availability/series.ts'
+import { keyOf, nameOf, targetOf, type CheckName } from './chosen-checks.ts'
+import type { Histories } from './histories.ts'
+import { printable } from './input.ts'
+import type { Notes } from './notes.ts'
+import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
+import type { ChosenCheck } from './records.ts'
+import type { Services } from './services.ts'
+import type { PageSettings } from './settings.ts'
+import { checkStatus, outageAlerts, resultsRangeMs, serviceState, type CheckStatus, type Results } from './states.ts'
+
+export type Sources = Readonly<{
+  targets: () => TargetLookup
+  kindOf: (target: KnownTarget) => ReportedKind
+  /** The entry by which a report selects the target. */
+  reportedName: (name: CheckName) => string
+  /** Those of all nodes. */
+  ruleGroups: () => Promise<readonly RuleGroupStatus[]>
+  samples: (
+    selectors: readonly (readonly Matcher[])[],
+    startMs: number,
+    endMs: number,
+  ) => Promise<readonly (Results & Readonly<{ labels: Labels }>)[]>
+  maintenance: Pick<MaintenanceWindows, 'list'>
+}>
+
+export type Choices = Readonly<{ settings: PageSettings; services: Services; notes: Notes }>
+
+/** `live` is null if the target is gone. */
+type Check = Readonly<{ name: CheckName; live: LiveTarget | null }>
+type LiveTarget = KnownTarget & Readonly<{ kind: ReportedKind }>
+type CheckedService = Readonly<{ id: string; name: string; checks: readonly Check[] }>
+
+const readMsMax = 10_000
+const maintenanceShownMax = 10
+const noStatus: CheckStatus = { state: 'unknown', checkedMs: null }
+
+export class Observer {
+  /** Why the last states could not be read; null if they could. */
+  problem: string | null = null
+  readonly #choices: Choices
+  readonly #sources: Sources
+  readonly #histories: Histories
+  readonly #clock: Clock
+  #downKeys: ReadonlySet<string> = new Set()
+
+  constructor(choices: Choices, sources: Sources, histories: Histories, clock: Clock) {
+    this.#choices = choices
+    this.#sources = sources
+    this.#histories = histories
+    this.#clock = clock
+  }
+
+  /** States that cannot be read are unknown. */
+  async observe(): Promise<PublicStatus> {
+    const { title, link, logo, timezone, feedId } = this.#choices.settings.current
+    const services = this.#choices.services
+      .list()
+      .map(({ id, name, checks }) => ({ id, name, checks: checks.map((check) => this.#resolve(check)) }))
+    const targets = services.flatMap(({ checks }) => checks.flatMap(({ live }) => live ?? []))
+    const groups = services.map(({ checks }) => checks.map(({ name }) => this.#sources.reportedName(name)))
+    const [statuses, histories] = await Promise.all([this.#tryToRead(targets), this.#histories.of(groups, timezone)])
+
+    const nowMs = Math.floor(this.#clock.nowMs())
+    const windows = this.#sources.maintenance
+      .list(nowMs, nowMs + statusPageLimits.shownDays * dayMs)
+      .filter(({ publicText }) => publicText !== null)
+    const statusOf = (name: CheckName): CheckStatus => statuses.get(keyOf(name)) ?? noStatus
+    const stateOf = (check: Check) => ({
+      state: statusOf(check.name).state,
+      isInMaintenance: windows.some((window) => window.startMs <= nowMs && isCovered(check, window)),
+    })
+
+    const results = targets.flatMap((target) => {
+      const { checkedMs } = statusOf(nameOf(target))
+      return checkedMs === null ? [] : { checkedMs, nextMs: checkedMs + target.intervalMs }
+    })
+    // Without the interval, a page whose checks are rare would expire between two of them
+    const currentUntilMs = results.length === 0 ? nowMs : Math.min(nowMs, largest(results.map(({ nextMs }) => nextMs)))
+    return {
+      title,
+      link,
+      logo,
+      timezone,
+      feedId,
+      publishedMs: nowMs,
+      checkedMs: results.length === 0 ? null : largest(results.map(({ checkedMs }) => checkedMs)),
+      expiresMs: currentUntilMs + currentMs,
+      services: services.map(({ id, name, checks }, index) => ({
+        id,
+        name,
+        state: serviceState(checks.map(stateOf)),
+        history: histories[index] ?? null,
+      })),
+      notes: this.#choices.notes.list(),
+      maintenance: windows.flatMap((window) => publicWindow(window, services) ?? []).slice(0, maintenanceShownMax),
+    }
+  }
+
+  #resolve(check: ChosenCheck): Check {
+    const target = targetOf(check, this.#sources.targets())
+    if (target === undefined) return { name: check, live: null }
+    return { name: nameOf(target), live: { ...target, kind: this.#sources.kindOf(target) } }
+  }
+
+  async #tryToRead(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
+    try {
+      const statuses = targets.length === 0 ? new Map() : await within(this.#clock, readMsMax, this.#read(targets))
+      this.problem = statuses === undefined ? `reading them takes more than ${readMsMax / 1000} s` : null
+      return statuses ?? new Map()
+    } catch (thrown) {
+      this.problem = messageOf(thrown)
+      return new Map()
+    }
+  }
+
+  async #read(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
+    const nowMs = Math.floor(this.#clock.nowMs())
+    const startMs = nowMs - largest(targets.map(resultsRangeMs))
+    const [groups, allSeries] = await Promise.all([
+      this.#sources.ruleGroups(),
+      this.#sources.samples(targets.map(resultSelector), startMs, nowMs),
+    ])
+    const alertOf = outageAlerts(groups)
+    const seriesByTarget = Map.groupBy(allSeries, (series) => keyOf(nameOf(series)))
+
+    const statuses = new Map<string, CheckStatus>()
+    for (const target of targets) {
+      const key = keyOf(nameOf(target))
+      const alert = alertOf(nameOf(target), target.kind)
+      const facts = { target, alert, series: seriesByTarget.get(key) ?? [], wasDown: this.#downKeys.has(key) }
+      statuses.set(key, checkStatus(facts, nowMs))
+    }
+    this.#downKeys = new Set([...statuses].filter(([, { state }]) => state === 'down').map(([key]) => key))
+    return statuses
+  }
+}
+
+function resultSelector(target: LiveTarget): Matcher[] {
+  const { job, instance } = nameOf(target)
+  const isScraped = target.kind === 'machine' || target.kind === 'exporter'
+  const metric = isScraped ? availabilityMetrics.up : availabilityMetrics.probe
+  return [equals(metricNameLabel, metric), equals('job', job), equals('instance', instance)]
+}
+
+const isCovered = ({ live }: Check, window: MaintenanceWindow): boolean => live !== null && covers(window, live)
+
+/** Null if it concerns none of the services. */
+function publicWindow(window: MaintenanceWindow, services: readonly CheckedService[]): PublicMaintenance | null {
+  const covered = services.filter(({ checks }) => checks.some((check) => isCovered(check, window)))
+  if (covered.length === 0) return null
+  return {
+    // The id of a silence opens it in the Alertmanager
+    id: sha256Hex(window.id).slice(0, 16),
+    text: printable(window.publicText ?? ''),
+    startMs: window.startMs,
+    endMs: window.endMs,
+    updatedMs: window.updatedMs,
+    services: covered.map(({ id }) => id),
+  }
+}

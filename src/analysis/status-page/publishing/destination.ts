@@ -1,0 +1,17 @@
+import type { DestinationKind } from '../../../../protocols/http/status-page.ts'
+import type { PageFile } from '../files/page-files.ts'
+
+/** A place where the page is published. Calls do not overlap, and any of them may be repeated after a failure. */
+export interface Destination {
+  /** Rejects if the page cannot be published there. It publishes nothing yet. */
+  claim(): Promise<void>
+  /** Afterwards, the page there consists of exactly these files. */
+  publish(files: readonly PageFile[]): Promise<void>
+  /** Removes what was published, and nothing else. */
+  withdraw(): Promise<void>
+  /** Releases sockets, and leaves the files. */
+  close(): Promise<void>
+}
+
+/** Throws if the address must not be used, or its configuration cannot be read. */
+export type OpenDestination = (kind: DestinationKind, address: string) => Promise<Destination>

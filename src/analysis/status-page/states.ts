@@ -1,0 +1,90 @@
+// Decides the present state of checks and services, from the alerts of the rules and the newest samples.
+//
+// A check is down while the alert for its outage fires. Rules know nothing of silences and acknowledgements, so these
+// make no difference. If no rule reports a check that keeps failing, the samples alone make it down.
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import type { ServiceState } from '../../../protocols/http/status-page.ts'
+import { minuteMs } from '../../core/base/time/units.ts'
+import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
+import { labelValue } from '../../core/model/labels.ts'
+import type { KnownTarget } from '../../core/model/targets/lookup.ts'
+import { outageAlertNames } from '../availability/maintenance/coverage.ts'
+import { keyOf, nameOf, type CheckName } from './chosen-checks.ts'
+
+export type CheckState = 'up' | 'down' | 'unknown'
+export type AlertState = 'pending' | 'firing'
+
+/** The samples of one series that is 1 for a success. NaN marks its end. */
+export type Results = Readonly<{ times: Float64Array; values: Float64Array }>
+
+export type CheckFacts = Readonly<{
+  target: Pick<KnownTarget, 'intervalMs' | 'timeoutMs'>
+  /** It has several series after a change of its labels. */
+  series: readonly Results[]
+  alert: AlertState | undefined
+  wasDown: boolean
+}>
+
+/** `checkedMs` is null without a recent result. */
+export type CheckStatus = Readonly<{ state: CheckState; checkedMs: number | null }>
+
+/** How long a check may fail without any alert. It is the default delay of the built-in rules. */
+const unreportedMsMax = 5 * minuteMs
+/** Covers a restart, and the move of a target to another node. */
+const lateResultMs = 30_000
+const builtInNames = new Set(Object.values(outageAlertNames).flat())
+
+const resultLifetimeMs = ({ intervalMs, timeoutMs }: CheckFacts['target']): number =>
+  2 * intervalMs + timeoutMs + lateResultMs
+
+/** How far back `checkStatus` needs samples. */
+export const resultsRangeMs = (target: CheckFacts['target']): number => unreportedMsMax + 2 * resultLifetimeMs(target)
+
+/** Returns a function that gives the state of the alert for a target's outage. */
+export function outageAlerts(
+  groups: readonly RuleGroupStatus[],
+): (name: CheckName, kind: ReportedKind) => AlertState | undefined {
+  // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
+  const trustedGroups = groups.filter(({ pausedUntilMs, owner = [] }) => !pausedUntilMs && owner.length === 0)
+  const rules = trustedGroups.flatMap((group) => group.rules).filter((rule) => rule.kind === 'alerting')
+  const alerts = rules
+    .filter(({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true')
+    .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert })))
+  const byTarget = Map.groupBy(alerts, ({ alert }) => keyOf(nameOf(alert)))
+
+  return (name, kind) => {
+    // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
+    const own = (byTarget.get(keyOf(name)) ?? []).filter(
+      ({ rule }) => !builtInNames.has(rule.name) || outageAlertNames[kind].includes(rule.name),
+    )
+    if (own.some(({ alert }) => alert.state === 'firing')) return 'firing'
+    // The alert of a rule that fails would stay pending for ever
+    return own.some(({ rule, alert }) => alert.state === 'pending' && rule.health !== 'err') ? 'pending' : undefined
+  }
+}
+
+export function checkStatus({ target, series, alert, wasDown }: CheckFacts, nowMs: number): CheckStatus {
+  const [newest] = series
+    .filter(({ times, values }) => nowMs - times.at(-1)! <= resultLifetimeMs(target) && !Number.isNaN(values.at(-1)))
+    .sort((a, b) => b.times.at(-1)! - a.times.at(-1)!)
+  const checkedMs = newest?.times.at(-1) ?? null
+  if (alert === 'firing') return { state: 'down', checkedMs }
+  if (newest === undefined) return { state: 'unknown', checkedMs }
+
+  const failingSinceMs = newest.times[newest.values.findLastIndex((value) => value > 0) + 1]
+  if (failingSinceMs === undefined) return { state: 'up', checkedMs }
+  // An alert is missing for a moment while its rule moves or restarts, which is no recovery
+  const isDown = wasDown || (alert === undefined && nowMs - failingSinceMs >= unreportedMsMax)
+  return { state: isDown ? 'down' : 'up', checkedMs }
+}
+
+/** @param checks `isInMaintenance` only for a window that is public. */
+export function serviceState(
+  checks: readonly Readonly<{ state: CheckState; isInMaintenance: boolean }>[],
+): ServiceState {
+  if (checks.some(({ state, isInMaintenance }) => state === 'down' && !isInMaintenance))
+    return checks.every(({ state }) => state === 'down') ? 'down' : 'partial'
+  if (checks.some(({ isInMaintenance }) => isInMaintenance)) return 'maintenance'
+  return checks.every(({ state }) => state === 'up') ? 'up' : 'unknown'
+}
