@@ -102,7 +102,11 @@ export class Services {
     if (services.length >= servicesMax) throw refusal(`the status page can have at most ${servicesMax} services`)
 
     const withoutAccents = name.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase()
-    const stem = withoutAccents.slice(0, idLengthMax).match(/[a-z\d]+/g)?.join('-') ?? 'service'
+    const stem =
+      withoutAccents
+        .slice(0, idLengthMax)
+        .match(/[a-z\d]+/g)
+        ?.join('-') ?? 'service'
     const takenIds = new Set(services.map(({ id }) => id))
     let id = stem
     for (let number = 2; takenIds.has(id); number++) id = `${stem}-${number}`

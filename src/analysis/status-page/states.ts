@@ -49,7 +49,9 @@ export function outageAlerts(
   const trustedGroups = groups.filter(({ pausedUntilMs, owner = [] }) => !pausedUntilMs && owner.length === 0)
   const rules = trustedGroups.flatMap((group) => group.rules).filter((rule) => rule.kind === 'alerting')
   const alerts = rules
-    .filter(({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true')
+    .filter(
+      ({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true',
+    )
     .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert })))
   const byTarget = Map.groupBy(alerts, ({ alert }) => keyOf(nameOf(alert)))
 

@@ -14,15 +14,7 @@ import { markup, Markup } from './markup.ts'
 import { feedFile, jsonFile } from './names.ts'
 import { pageScript } from './page-script.ts'
 import { pageStyle } from './page-style.ts'
-import {
-  describeDay,
-  describeHistory,
-  headline,
-  printDate,
-  printPeriod,
-  printTime,
-  serviceNames,
-} from './wording.ts'
+import { describeDay, describeHistory, headline, printDate, printPeriod, printTime, serviceNames } from './wording.ts'
 
 const hashOf = (source: string): string => `'sha256-${sha256(source).toBase64()}'`
 
@@ -126,7 +118,8 @@ function summary(status: PublicStatus, hasOpenNote: boolean): Markup {
     markup`<div class="banner ${kind}">${icon(kind)}<div><h2>${text}</h2><p aria-live="off">${age}</p></div></div>`
 
   // People may know of a problem that no check sees, and the page must not contradict them
-  const current = state === 'up' && hasOpenNote ? banner('note', 'There is an open notice') : banner(state, headline(status))
+  const current =
+    state === 'up' && hasOpenNote ? banner('note', 'There is an open notice') : banner(state, headline(status))
   return markup`<div class="aging" aria-live="polite">${untilExpired(current, banner('unknown', serviceStateTexts.unknown))}</div>
     <noscript><p>If that time is over five minutes ago, the states below are out of date.</p></noscript>`
 }
@@ -185,7 +178,9 @@ function barClass(day: Durations): string {
 function dailyBars(history: PublicHistory, { timezone }: PublicStatus): Markup {
   const { days } = history
   const { figure, remark } = describeHistory(history, timezone)
-  const bars = days.map((day) => markup`<i class="${barClass(day)}" title="${printDate(day.date)}: ${describeDay(day)}"></i>`)
+  const bars = days.map(
+    (day) => markup`<i class="${barClass(day)}" title="${printDate(day.date)}: ${describeDay(day)}"></i>`,
+  )
   const eventful = days.filter(({ downMs, maintenanceMs }) => downMs + maintenanceMs > 0).reverse()
   const events = eventful.map((day) => markup`<dt>${printDate(day.date)}</dt><dd>${describeDay(day)}</dd>`)
   const count = eventful.length === 1 ? '1 day' : `${eventful.length} days`

@@ -107,6 +107,7 @@ export function headline(status: PublicStatus): string {
     return isPartial ? 'Some services have no current status' : serviceStateTexts.unknown
   }
   const affected = services.filter((service) => service.state === 'down' || service.state === 'partial')
-  if (affected.length > 1) return state === 'down' ? 'All services are down' : `${affected.length} services have an outage`
+  if (affected.length > 1)
+    return state === 'down' ? 'All services are down' : `${affected.length} services have an outage`
   return `${affected[0]!.name}: ${serviceStateTexts[affected[0]!.state].toLowerCase()}`
 }

@@ -13,5 +13,5 @@ export interface Destination {
   close(): Promise<void>
 }
 
-/** Throws if the address must not be used, or its configuration cannot be read. */
+/** Throws if the address must not be used. The error's detail has `isUnconfigured` if a bucket has no file. */
 export type OpenDestination = (kind: DestinationKind, address: string) => Promise<Destination>

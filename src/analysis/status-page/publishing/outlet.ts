@@ -1,6 +1,6 @@
 // One destination as this node uses it. Each has its own queue, so a slow bucket delays no other destination.
 import type { DestinationKind } from '../../../../protocols/http/status-page.ts'
-import { messageOf } from '../../../core/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { Serial } from '../../../core/base/serial.ts'
 import type { PageFile } from '../files/page-files.ts'
 import type { Destination, OpenDestination } from './destination.ts'
@@ -40,13 +40,16 @@ export class Outlet {
     })
   }
 
-  /** A failure sets `problem`. */
-  withdraw(): Promise<void> {
+  /** A failure sets `problem`. Resolves to false if the destination has no configuration, which no retry would mend. */
+  withdraw(): Promise<boolean> {
     this.#waiting = null
     this.isCurrent = false
     return this.#queue.run(async () => {
-      await this.#attempt((destination) => destination.withdraw())
+      const failure = await this.#attempt((destination) => destination.withdraw())
       await this.#release()
+      const isUnconfigured = failure instanceof PromhiveError && failure.detail['isUnconfigured'] === true
+      if (isUnconfigured) this.problem = ''
+      return !isUnconfigured
     })
   }
 
@@ -56,13 +59,16 @@ export class Outlet {
     return this.#queue.run(() => this.#release())
   }
 
-  async #attempt(work: (destination: Destination) => Promise<void>): Promise<void> {
+  /** Resolves to the error, or to null. */
+  async #attempt(work: (destination: Destination) => Promise<void>): Promise<unknown> {
     try {
       await this.#use(work)
       this.problem = ''
+      return null
     } catch (thrown) {
       this.problem = messageOf(thrown)
       this.isCurrent = false
+      return thrown
     }
   }
 

@@ -97,6 +97,9 @@ export class Publisher {
     try {
       for (const place of placesOf(destinations)) {
         const outlet = this.#outlets.get(keyOf(place)) ?? new Outlet(place.kind, place.address, this.#deps.open)
+        // The new address may have the port of the old one. If it is refused, the next round listens there again
+        for (const old of this.#outlets.values())
+          if (old.kind === 'listen' && outlet.kind === 'listen' && old !== outlet) await old.close()
         await outlet.claim()
         outlets.push(outlet)
       }
@@ -152,7 +155,8 @@ export class Publisher {
   }
 
   async #withdraw(outlet: Outlet): Promise<void> {
-    await outlet.withdraw()
+    if (!(await outlet.withdraw()))
+      this.#deps.logger.warn({}, 'The bucket is no longer configured here, so the status page may remain in it')
     const isWantedAgain = placesOf(this.#deps.destinations()).some((place) => keyOf(place) === keyOf(outlet))
     if (outlet.problem === '' && !isWantedAgain) this.#outlets.delete(keyOf(outlet))
   }

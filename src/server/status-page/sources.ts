@@ -1,0 +1,33 @@
+// Adapts the server's targets, rules and samples to what the status page reads.
+import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import type { Sources } from '../../analysis/status-page/observer.ts'
+import { Cancel } from '../../core/base/cancel.ts'
+import { labelValue } from '../../core/model/labels.ts'
+import { isProbeUrl } from '../../core/model/net/url.ts'
+import type { KnownTarget } from '../../core/model/targets/lookup.ts'
+import { checkLabel, kindOfAddress } from '../../ingest/checks/definition.ts'
+import type { StatusPageDependencies } from './status-page.ts'
+
+/** Far more than the page's checks have in some minutes, at an interval of a second. */
+const samplesMax = 2_000_000
+
+/** The status page treats machines like other exporters. */
+function kindOf({ allLabels, url }: KnownTarget): ReportedKind {
+  if (labelValue(allLabels, checkLabel) === '') return isProbeUrl(url) ? 'probe' : 'exporter'
+  const kind = kindOfAddress(labelValue(allLabels, '__address__')) ?? 'http'
+  return kind === 'http' ? 'site' : kind
+}
+
+export function sourcesOf({ roles, backend: { rules, series }, maintenance }: StatusPageDependencies): Sources {
+  return {
+    targets: () => roles().targets,
+    kindOf,
+    reportedName: ({ instance }) => instance,
+    ruleGroups: () => rules.groups(),
+    samples(matchers, startMs, endMs) {
+      const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true }
+      return series.reserving(new Cancel(), 'show fewer checks', (reservation) => series.samples(query, reservation))
+    },
+    maintenance,
+  }
+}
