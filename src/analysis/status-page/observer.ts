@@ -7,8 +7,9 @@ import { sha256Hex } from '../../core/base/digests.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { dayMs } from '../../core/base/time/units.ts'
-import { metricNameLabel, type Labels } from '../../core/model/labels.ts'
-import { equals, type Matcher } from '../../core/model/matcher.ts'
+import { metricName, metricNameLabel, type Labels } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
+import { matcherOfValues } from '../../core/model/scope.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
 import { within, type Clock } from '../../core/ports/clock.ts'
 import { covers } from '../availability/maintenance/coverage.ts'
@@ -32,7 +33,7 @@ export type Sources = Readonly<{
   /** Those of all nodes. */
   ruleGroups: () => Promise<readonly RuleGroupStatus[]>
   samples: (
-    selectors: readonly (readonly Matcher[])[],
+    matchers: readonly Matcher[],
     startMs: number,
     endMs: number,
   ) => Promise<readonly (Results & Readonly<{ labels: Labels }>)[]>
@@ -134,7 +135,7 @@ export class Observer {
     const startMs = nowMs - largest(targets.map(resultsRangeMs))
     const [groups, allSeries] = await Promise.all([
       this.#sources.ruleGroups(),
-      this.#sources.samples(targets.map(resultSelector), startMs, nowMs),
+      this.#sources.samples(resultMatchers(targets), startMs, nowMs),
     ])
     const alertOf = outageAlerts(groups)
     const seriesByTarget = Map.groupBy(allSeries, (series) => keyOf(nameOf(series)))
@@ -143,7 +144,8 @@ export class Observer {
     for (const target of targets) {
       const key = keyOf(nameOf(target))
       const alert = alertOf(nameOf(target), target.kind)
-      const facts = { target, alert, series: seriesByTarget.get(key) ?? [], wasDown: this.#downKeys.has(key) }
+      const series = (seriesByTarget.get(key) ?? []).filter(({ labels }) => metricName(labels) === resultMetric(target))
+      const facts = { target, alert, series, wasDown: this.#downKeys.has(key) }
       statuses.set(key, checkStatus(facts, nowMs))
     }
     this.#downKeys = new Set([...statuses].filter(([, { state }]) => state === 'down').map(([key]) => key))
@@ -151,11 +153,18 @@ export class Observer {
   }
 }
 
-function resultSelector(target: LiveTarget): Matcher[] {
-  const { job, instance } = nameOf(target)
-  const isScraped = target.kind === 'machine' || target.kind === 'exporter'
-  const metric = isScraped ? availabilityMetrics.up : availabilityMetrics.probe
-  return [equals(metricNameLabel, metric), equals('job', job), equals('instance', instance)]
+const resultMetric = ({ kind }: LiveTarget): string =>
+  kind === 'machine' || kind === 'exporter' ? availabilityMetrics.up : availabilityMetrics.probe
+
+/** They may select a few more series than the targets have, but need only one read. */
+function resultMatchers(targets: readonly LiveTarget[]): Matcher[] {
+  const anyOf = (label: string, valueOf: (target: LiveTarget) => string): Matcher =>
+    matcherOfValues(label, [...new Set(targets.map(valueOf))])
+  return [
+    anyOf(metricNameLabel, resultMetric),
+    anyOf('job', (target) => nameOf(target).job),
+    anyOf('instance', (target) => nameOf(target).instance),
+  ]
 }
 
 const isCovered = ({ live }: Check, window: MaintenanceWindow): boolean => live !== null && covers(window, live)
