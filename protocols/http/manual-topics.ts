@@ -43,6 +43,7 @@ export const manualTopics = {
   secretChange: 'hive#replacing-the-secret',
   hiveProblems: 'runbook',
   trial: 'trial',
+  statusPage: 'status-page#when-publishing-fails',
   migration: 'migration',
   finishMigration: 'migration#finishing',
 } as const

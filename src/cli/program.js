@@ -81,6 +81,7 @@ Monitor your machines:
   status        show which targets are down, and which alerts fire
   report        say how available each target was, as a table, CSV or JSON
   dismiss       say that what a blind spot misses is gone on purpose
+  status-page   set up a public status page, and post notes on it
   user          add, list, change and remove the people who may log in
   check         check the files of the configuration
   export        write the dashboards and rules that were saved in the browser to files
@@ -117,6 +118,7 @@ async function run() {
   if (['init', 'add', 'remove', 'list', 'rules', 'notify', 'status', 'dismiss', 'check'].includes(command))
     return (await load('tool')).setup(command, args)
   if (command === 'report') return (await load('tool')).report(args)
+  if (command === 'status-page') return (await load('tool')).statusPage(args)
   if (command === 'user') return (await load('tool')).user(args)
   if (command === 'backup' || command === 'restore') return (await load('tool')).backup(command, args)
   if (command === 'export') return (await load('tool')).exportSaved(args)

@@ -125,6 +125,10 @@ export const serveFlagTable = [
     ),
   }),
   ...onlyIn('server', {
+    'status-page.bucket-file': text(
+      { placeholder: '<path>' },
+      'File that configures the bucket of the status page, in the format of Thanos. Defaults to status-page-bucket.yml beside --config.file.',
+    ),
     'storage.tsdb.path': text('data/', 'Directory of the database.'),
     'storage.tsdb.min-block-duration': duration({ initial: '2h', hidden: true }, 'Time range of the smallest blocks.'),
     'storage.tsdb.max-block-duration': duration(

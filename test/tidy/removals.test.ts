@@ -16,9 +16,11 @@ it('no other code removes objects from a bucket', () => {
   )
   expect(users.length).toBeGreaterThan(50)
   // marks.ts takes back marks, and patches.ts is an adapter
-  expect(filesWith(/(?<!\bdisk|\bnotices\?)\.remove\b/, users)).toEqual(blocks('marks', 'patches', 'remove'))
+  // The status page removes only its own files, from a bucket that is not that of the samples
+  const allowed = ['src/server/status-page/bucket.ts', ...blocks('marks', 'patches', 'remove')]
+  expect(filesWith(/(?<!\bdisk|\bnotices\?)\.remove\b/, users)).toEqual(allowed)
   expect(filesWith(/[bB]ucket\.remove\b/).filter((path) => !path.startsWith('src/storage/bucket/clients/'))).toEqual(
-    blocks('marks', 'patches', 'remove'),
+    allowed,
   )
 })
 

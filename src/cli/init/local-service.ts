@@ -72,6 +72,12 @@ export function withServiceLogin(url: string, files: Files): Readonly<{ url: str
   return { url, httpConfigFile: '' }
 }
 
+/** The user id of this machine's service, if the URL leads to that; otherwise null. */
+export function serviceUidAt(url: string, files: Files): number | null {
+  const service = serviceServer(files)
+  return service !== null && findListener(service, parts.prometheus, files)?.url === url ? service.uid : null
+}
+
 /** A line to append to the message about a response with this status, or ''. */
 export const loginAdvice = (status: number): string =>
   status !== 401

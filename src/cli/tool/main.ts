@@ -44,6 +44,11 @@ export async function report(argv: readonly string[]): Promise<number> {
   return run((await import('../report/command.ts')).reportCommand, argv)
 }
 
+/** Runs a command line of `promhive status-page`. */
+export async function statusPage(argv: readonly string[]): Promise<number> {
+  return run((await import('../status-page/command.ts')).statusPageCommand, argv)
+}
+
 /** Runs a command line of `promhive user`. */
 export async function user(argv: readonly string[]): Promise<number> {
   return run((await import('../user/command.ts')).userCommand, argv)
@@ -85,6 +90,7 @@ export async function completion(
   const { reportCommand } = await import('../report/command.ts')
   const { notifyCommand } = await import('../notify/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
+  const { statusPageCommand } = await import('../status-page/command.ts')
   const { userCommand } = await import('../user/command.ts')
   return run(
     (io, setExitCode) =>
@@ -98,6 +104,7 @@ export async function completion(
         status: statusCommand(io),
         report: reportCommand(io),
         dismiss: dismissCommand(io),
+        'status-page': statusPageCommand(io, setExitCode),
         check: checkCommand(io, setExitCode),
         export: exportCommand(io, setExitCode),
         backup: backupCommand(io, setExitCode),

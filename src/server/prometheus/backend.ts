@@ -64,6 +64,7 @@ export type BackendDependencies = ReadDependencies &
     | 'profiles'
     | 'cluster'
     | 'alertmanager'
+    | 'statusPage'
   > &
   Readonly<{
     disk: Disk
@@ -134,6 +135,7 @@ export function apiBackend(deps: BackendDependencies): ServerBackend {
     availability: availabilityBackend(deps, { series, incidents }),
     maintenance: maintenanceBackend(deps, series),
     keptAvailability: deps.keptAvailability,
+    statusPage: deps.statusPage,
     blindSpots: {
       list: (scope) => deps.blindSpots().list(scope),
       dismiss: (id, scope) => deps.blindSpots().dismiss(id, scope),

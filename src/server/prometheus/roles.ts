@@ -79,7 +79,7 @@ export class Roles {
   readonly blindSpots: BlindSpots
   /** Null in an agent, which cannot read its samples. */
   readonly blindSpotChecks: BlindSpotChecks | null
-  readonly registry: Pick<StateRegistry, 'isMember'>
+  readonly registry: Pick<StateRegistry, 'isMember' | 'minoritySinceMs' | 'catchingUp'>
   readonly cron: CronStore
   readonly annotations: AnnotationStore
   readonly #scrapes: ScrapeManager
@@ -148,7 +148,7 @@ export class Roles {
       ruleStore: () => this.ruleStore,
       registry,
       jobsNamed: (name) => this.#scrapes.cronJobsNamed(name),
-      knowsJobs: () => this.#knowsTargets,
+      knowsJobs: () => this.knowsTargets,
     })
     const store = new DurableRuleStore({
       ...ports,
@@ -185,7 +185,7 @@ export class Roles {
       targetPauseEndMs: (labels, dataMs) => this.#scrapes.paused?.pauseEndMs(labels, dataMs) ?? null,
       targets: {
         lookup: () => this.targets,
-        isComplete: () => this.#knowsTargets,
+        isComplete: () => this.knowsTargets,
         deletedAtMs: (instance) => deletions.deletedAtMs(instance),
       },
       store,
@@ -289,7 +289,7 @@ export class Roles {
   }
 
   /** Whether the pools have all targets that discovery has found. A discovery that keeps failing is not waited for. */
-  get #knowsTargets(): boolean {
+  get knowsTargets(): boolean {
     if (this.#isStopped || !this.ruleStore.hasDiscovered) return false
     const failingJobs = this.#scrapeDiscovery.unseen()
     return this.#scrapes.unsyncedPools().every((job) => failingJobs.includes(job))

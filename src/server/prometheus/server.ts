@@ -48,6 +48,7 @@ import { profilesBackend } from './profiles.ts'
 import type { Roles } from './roles.ts'
 import type { DashboardMaps } from '../../config/operator/dashboard-maps.ts'
 import { hasSeparateAlertmanagerUsers, type Settings } from './settings.ts'
+import { LazyStatusPage } from '../status-page/lazy-page.ts'
 import { RefusedSenders } from '../refused-senders.ts'
 import { orphanedRoutesCheck } from '../alertmanager/orphaned-routes.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
@@ -123,6 +124,8 @@ export class Server {
   #silenceRecorder: SilenceRecorder | null = null
   /** The configuration whose settings the storage has. */
   #appliedFiles: Loaded
+  /** Null in an agent and in a trial. */
+  #statusPage: LazyStatusPage | null = null
   #deletedSeries: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
   /** Warnings about mistakes in the setup of a hive; null outside a hive. */
@@ -201,6 +204,13 @@ export class Server {
     const createBackend = this.#deps.trial?.backend ?? apiBackend
     const backend = createBackend(this.#backendDependencies())
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
+    if (!this.#settings.isAgent && this.#deps.trial === undefined)
+      this.#statusPage = new LazyStatusPage({
+        ...this.#shared,
+        backend,
+        roles: () => requireOpened(this.#opened).roles,
+        membership: this.#deps.member?.hive.membership ?? null,
+      })
     this.#retentionNotices = new RetentionNotices({
       clock: this.#shared.clock,
       logger,
@@ -281,6 +291,7 @@ export class Server {
     this.#startChecks()
     this.#logReady(storage)
     this.#startHousekeeping(this.#opened)
+    this.#statusPage?.start()
     this.#retentionNotices?.update()
   }
 
@@ -452,6 +463,7 @@ export class Server {
     this.#shared.documents.stop()
 
     this.#silenceRecorder?.close()
+    await this.#statusPage?.stop()
     await this.#opened?.roles.stop()
     await alertmanager?.stop()
     await this.#shared.incidents.close()
@@ -652,6 +664,7 @@ export class Server {
       documents: this.#shared.documents,
       incidents: this.#shared.incidents,
       maintenance: this.#shared.maintenance,
+      statusPage: () => this.#statusPage?.open() ?? Promise.reject(noStatusPage()),
       keptAvailability: this.#shared.keptAvailability,
       sharesState: () => requireOpened(this.#opened).roles.registry.isMember,
       logger: this.#logger,
@@ -684,6 +697,8 @@ export class Server {
     }
   }
 }
+
+const noStatusPage = (): Error => new PromhiveError('UNAVAILABLE', 'a trial has no status page')
 
 function requireOpened(parts: Opened | null): Opened {
   if (parts === null) throw new PromhiveError('UNAVAILABLE', 'the server is starting')

@@ -150,7 +150,7 @@ describe('the data directory', () => {
     expect(readdirSync(root + expected)).toContain(machine.block)
     const quoted = `"${root}${expected}"`
     expect(await machine.systemd.properties('promhive.service')).toMatchObject({
-      ReadWritePaths: `-/etc/promhive/targets\n${quoted}`,
+      ReadWritePaths: `-/etc/promhive/targets -/var/www\n${quoted}`,
       RequiresMountsFor: quoted,
     })
 

@@ -2,6 +2,7 @@
 import { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
 import { sharedRecordsFolder } from '../../../../protocols/http/backup-responses.ts'
 import { MaintenanceStore } from '../../../analysis/availability/maintenance/store.ts'
+import { openStatusPageRecords, type StatusPageRecords } from '../../../analysis/status-page/records.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { MetricsRegistry } from '../../../core/base/metrics.ts'
 import type { OpenAccess } from '../../access.ts'
@@ -83,6 +84,7 @@ export type SharedParts = Readonly<{
   incidents: Incidents
   /** The times in which downtime counts as maintenance. */
   maintenance: MaintenanceStore
+  statusPage: StatusPageRecords
   /** Whether the series of availability are kept for 400 days. */
   keptAvailability: AvailabilityRetention
   tracing: Tracing
@@ -148,6 +150,7 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
     documents,
     incidents,
     maintenance,
+    statusPage: openStatusPageRecords(settings.dataDirectory, { disk, clock, logger }),
     keptAvailability: new AvailabilityRetention(settings, { disk, clock, logger }),
     tracing,
     notifications,

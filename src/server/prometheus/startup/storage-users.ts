@@ -96,6 +96,7 @@ export function createRoles(context: StorageContext, history: ServerHistory | nu
     maintenance: context.maintenance,
     sharedStates: [
       context.maintenance.records,
+      ...Object.values(context.statusPage),
       context.keptAvailability.records,
       ...(context.access === null ? [] : [context.access.signOuts.records]),
     ],

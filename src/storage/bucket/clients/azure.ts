@@ -22,7 +22,7 @@ import {
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
-import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { servedHeaders, type Bucket, type BucketObject, type ByteRange, type UploadSource } from './bucket.ts'
 import { withoutPrefix, listPages, parseSize, type Page } from './listing.ts'
 
 const serviceVersion = '2021-12-02'
@@ -92,7 +92,11 @@ export class AzureBucket implements Bucket {
     }
 
     if (source.sizeBytes <= blockBytes)
-      return write(source.read(0, source.sizeBytes), {}, { 'x-ms-blob-type': 'BlockBlob' })
+      return write(
+        source.read(0, source.sizeBytes),
+        {},
+        { 'x-ms-blob-type': 'BlockBlob', ...servedHeaders(source, 'x-ms-blob-cache-control') },
+      )
 
     // A failed upload needs no cleanup: after a week, Azure removes blocks that were never committed
     const blockElements: string[] = []

@@ -8,7 +8,17 @@ export type BucketObject = Readonly<{ key: string; sizeBytes: number; modifiedMs
 export type ByteRange = Readonly<{ offset: number; length: number }>
 
 /** Content of an upload. Any part can be read again when a request is repeated. */
-export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, length: number) => Uint8Array }>
+export type UploadSource = Readonly<{
+  sizeBytes: number
+  read: (offset: number, length: number) => Uint8Array
+  /** The headers with which browsers get the object. They apply only to one that is small enough for one request. */
+  served?: Readonly<{ contentType: string; cacheControl: string }>
+}>
+
+/** @param cacheHeader the header in which the service takes an object's Cache-Control. */
+export function servedHeaders({ served }: UploadSource, cacheHeader = 'cache-control'): Record<string, string> {
+  return served === undefined ? {} : { 'content-type': served.contentType, [cacheHeader]: served.cacheControl }
+}
 
 /**
  * Objects by key; a key is a path without a leading slash.

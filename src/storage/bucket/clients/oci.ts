@@ -26,7 +26,7 @@ import {
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
-import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { servedHeaders, type Bucket, type BucketObject, type ByteRange, type UploadSource } from './bucket.ts'
 import { withoutPrefix, listPages, type Page } from './listing.ts'
 
 /** A larger difference to Oracle's clock is corrected for. Oracle refuses signatures whose time is five minutes off. */
@@ -116,6 +116,7 @@ export class OciBucket implements Bucket {
       const headers = {
         'content-md5': Buffer.from(md5(body)).toString('base64'),
         'content-type': 'application/octet-stream',
+        ...servedHeaders(source),
       }
       return this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
     }

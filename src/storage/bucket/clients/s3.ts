@@ -21,7 +21,7 @@ import {
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
-import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { servedHeaders, type Bucket, type BucketObject, type ByteRange, type UploadSource } from './bucket.ts'
 import { withoutPrefix, listPages, parseSize, type Page } from './listing.ts'
 import { S3Signer } from './s3-signer.ts'
 
@@ -92,7 +92,7 @@ export class S3Bucket implements Bucket {
     await this.#perform('write', {
       method: 'PUT',
       key,
-      headers: { ...putHeaders, ...contentHeaders, ...checksumHeaders(body) },
+      headers: { ...putHeaders, ...contentHeaders, ...servedHeaders(source), ...checksumHeaders(body) },
       body,
       signal,
       timeoutMs,

@@ -23,7 +23,7 @@ import {
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
-import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { servedHeaders, type Bucket, type BucketObject, type ByteRange, type UploadSource } from './bucket.ts'
 import { inParallel } from '../../../core/base/concurrency-limit.ts'
 import { withoutPrefix, listPages, type Page } from './listing.ts'
 import { swiftLogin, type SwiftLogin } from './swift-login.ts'
@@ -169,7 +169,11 @@ export class SwiftBucket implements Bucket {
       const etag = md5(body).toHex()
       // The server verifies the etag. A manifest is sent without one, because its etag is not the MD5 of its body
       const isManifest = 'multipart-manifest' in query
-      const headers = { 'content-type': 'application/octet-stream', ...(!isManifest && { etag }) }
+      const headers = {
+        'content-type': 'application/octet-stream',
+        ...servedHeaders(source),
+        ...(!isManifest && { etag }),
+      }
       await this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, path)
       return etag
     }

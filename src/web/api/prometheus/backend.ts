@@ -33,6 +33,7 @@ import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
 import type { MaintenanceBackend } from './availability/maintenance-routes.ts'
 import type { AvailabilityBackend } from './availability/report-routes.ts'
 import type { KeptAvailabilityBackend } from './availability/retention-routes.ts'
+import type { StatusPageBackend } from './availability/status-page-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
 import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
@@ -68,6 +69,8 @@ export interface ApiBackend {
   readonly keptAvailability: KeptAvailabilityBackend
   /** What the server should watch and does not, and notifications that it cannot deliver. */
   readonly blindSpots: BlindSpotsBackend
+  /** Loads the public status page when it is first needed. */
+  readonly statusPage: () => Promise<StatusPageBackend>
   readonly cron: CronBackend
   readonly annotations: () => AnnotationsBackend
   readonly status: StatusBackend

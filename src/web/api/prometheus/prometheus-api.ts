@@ -24,6 +24,7 @@ import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
 import { changesRoute } from './rules/changes-route.ts'
 import { diagnosisRoute } from './rules/diagnosis-route.ts'
+import { statusPageRoutes } from './availability/status-page-routes.ts'
 import { blindSpotRoutes } from './rules/blind-spot-routes.ts'
 import { incidentRoutes } from './rules/incident-routes.ts'
 import { maintenanceRoutes } from './availability/maintenance-routes.ts'
@@ -274,6 +275,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     removedTargetsRoute(edge.backend.targets),
     changedTargetsRoute(edge.backend.changedTargets),
     ...blindSpotRoutes(edge.backend, edge.options),
+    ...statusPageRoutes(edge),
     cronRoute(edge.backend),
     ...orderRoutes(edge),
     ...addedTargetRoutes(edge),

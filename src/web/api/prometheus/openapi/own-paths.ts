@@ -11,6 +11,7 @@ import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
 import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
 import { formOf, parameterOf } from './parameters.ts'
 import { backtests, cardinality, diskSpace, queries, trial } from './query-topics.ts'
+import { statusPage } from './status-page-topic.ts'
 
 export const ownTopics: readonly ApiTopic[] = [
   status,
@@ -24,6 +25,7 @@ export const ownTopics: readonly ApiTopic[] = [
   backtests,
   incidents,
   availability,
+  statusPage,
   blindSpots,
   alertmanager,
   savedRules,
