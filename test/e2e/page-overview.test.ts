@@ -323,7 +323,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await eventually(headline).toBe(
       'Team shop: No alerts firing, all targets and sites up. Without a team: 1 alert firing, 1 target down',
     )
-    expect(await texts(region('Sites').getByRole('link'))).toEqual(['cart.example.org'])
+    expect(await texts(region('Sites').getByRole('list').getByRole('link'))).toEqual(['cart.example.org'])
     await eventually(() => page.locator('main').innerText()).not.toMatch(/list|db-1|web-1/)
     await screenshot(page, 'overview-team')
 

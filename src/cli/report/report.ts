@@ -6,13 +6,13 @@ import {
   type AvailabilityReport,
   type OutageList,
 } from '../../../protocols/http/availability.ts'
+import { outageRecords, reportRecords } from '../../../protocols/http/availability-records.ts'
 import { csvText } from '../../../protocols/http/csv.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { outageRecords, reportRecords } from './records.ts'
 import { notesOf, outageTable, reportTable } from './tables.ts'
 
 export type ReportFlags = Readonly<{

@@ -13,7 +13,7 @@ import { largest } from '../../core/base/extremes.ts'
 import { lengthMs } from '../../core/base/time/ranges.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { oneLine } from '../tool/terminal-text.ts'
-import { printLocalMinutes, printLocalSeconds } from './local-time.ts'
+import { printLocalMinutes, printLocalSeconds } from '../../core/base/time/local-text.ts'
 
 const none = '-'
 

@@ -7,8 +7,11 @@ import {
   type ReportedKind,
   type ReportedTarget,
 } from '../../../../protocols/http/availability.ts'
+import { reportRecords } from '../../../../protocols/http/availability-records.ts'
+import { csvText } from '../../../../protocols/http/csv.ts'
 import { manualLink } from '../../../../protocols/http/manual.ts'
 import { distinctionsOf, kindNames, minuteText, worstFirst } from '../availability/texts.ts'
+import { download } from '../browser/download.ts'
 import { Button } from '../design/button.tsx'
 import { Choice, Filter } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
@@ -47,7 +50,11 @@ export default function AvailabilityPage() {
   return (
     <>
       <PageHeader title="Availability" about={report && aboutText(report, period, team, search)}>
-        <Button icon={Download} disabled={report === undefined}>
+        <Button
+          icon={Download}
+          disabled={report === undefined}
+          onClick={() => downloadCsv({ ...report!, targets: found })}
+        >
           CSV
         </Button>
         <Button icon={Printer} disabled={report === undefined} onClick={() => print()}>
@@ -99,6 +106,11 @@ export default function AvailabilityPage() {
       )}
     </>
   )
+}
+
+function downloadCsv(report: AvailabilityReport): void {
+  const name = `availability-${report.days[0]!.date}-to-${report.days.at(-1)!.date}.csv`
+  download(csvText(reportRecords(report)), 'text/csv', name)
 }
 
 const searchedText = ({ name, kind, labels }: ReportedTarget): string =>

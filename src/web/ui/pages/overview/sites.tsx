@@ -8,6 +8,7 @@ import type { SampledRange } from '../../graphs/sampled-range.ts'
 import { Sparkline } from '../../graphs/sparkline.tsx'
 import { capitalized } from '../../text.ts'
 import type { MachineSample } from './machine-rows.ts'
+import { teamLink, useTeam } from '../../parts/team-choice.tsx'
 import { WithoutRows } from '../../parts/without-rows.tsx'
 import { useApiState } from '../../server/load.ts'
 import { anyOf } from './combined-query.ts'
@@ -44,10 +45,16 @@ export function Sites({
   range,
 }: ReturnType<typeof useSites> & Readonly<{ range?: SampledRange }>) {
   const [rowsMax, setRowsMax] = useState(initialRowCount)
+  const team = useTeam()
+  const aside = (
+    <>
+      <a href={teamLink('availability', team)}>Availability</a> Response time
+    </>
+  )
   const title = capitalized(`${noun}s`)
   if (all.length === 0) return <WithoutRows title={title} loaded={loaded} />
   return (
-    <OverviewSection title={title} aside={range && 'Response time'} of={[loaded]}>
+    <OverviewSection title={title} aside={range && aside} of={[loaded]}>
       <SiteList sites={all.slice(0, rowsMax)} renames={renames} range={range} />
       <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
     </OverviewSection>

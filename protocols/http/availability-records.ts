@@ -1,15 +1,15 @@
-// Reports and outages as the rows of a CSV file. Each row has its period and the start of its data, because a file is
-// passed on without the notes that the command prints.
+// Reports and outages as the rows of a CSV file, for the command and the page. Each row has its period and the start of
+// its data, because a file is passed on without the notes that these show.
 import {
   availabilityPercent,
   percentWithMaintenance,
   type AvailabilityReport,
   type OutageList,
   type TargetAvailability,
-} from '../../../protocols/http/availability.ts'
-import { percentOfRatio } from '../../../protocols/http/objectives.ts'
-import { lengthMs } from '../../core/base/time/ranges.ts'
-import { printLocalIso } from './local-time.ts'
+} from './availability.ts'
+import { percentOfRatio } from './objectives.ts'
+import { lengthMs } from '../../src/core/base/time/ranges.ts'
+import { printLocalIso } from '../../src/core/base/time/local-text.ts'
 
 /** Null and undefined are empty cells. */
 type Cell = string | number | boolean | null | undefined

@@ -1,7 +1,7 @@
-// Prints moments as the clocks of a report's time zone showed them.
-import { timeZone, utc } from '../../core/base/time-zone.ts'
-import { minuteMs } from '../../core/base/time/units.ts'
-import { offsetMs } from '../../core/base/time/wall-time.ts'
+// Prints moments as the clocks of a named time zone showed them.
+import { timeZone, utc } from '../time-zone.ts'
+import { minuteMs } from './units.ts'
+import { offsetMs } from './wall-time.ts'
 
 /** `2026-12-24T18:00:00+01:00`. It is in UTC if this machine does not know the zone. */
 export function printLocalIso(ms: number, timezone: string): string {
