@@ -68,6 +68,7 @@ export type AlertmanagerPorts = Readonly<{
 
 export type OpenAlertmanager = Readonly<{
   alertmanager: Alertmanager
+  silences: SilenceStore
   schedules: Scheduler
   runtime: ActorRuntime
   /** The interface through which the server's own rules deliver alerts; null unless the Alertmanager is embedded. */
@@ -234,6 +235,7 @@ export async function openAlertmanager(
 
   return {
     alertmanager,
+    silences: silenceStore,
     schedules,
     runtime,
     own: embeddedPeer ? ownAlertmanager(alertmanager, embeddedPeer, lacksAlerts, { logger, metrics }) : null,

@@ -39,6 +39,7 @@ export type EmbeddedAlertmanager = Readonly<{
   handler: (key: string) => Handler | null
   /** Null before the start. */
   running: () => Alertmanager | null
+  silences: () => AlertmanagerServer['silences']
   /** The servers to which the receivers connect. These are network routes, unrelated to the routes of alerts. */
   receiverRoutes: (disk: Disk) => ReceiverRoute[]
   untestableIntegrations: (disk: Disk) => UntestableIntegration[]
@@ -90,6 +91,7 @@ export function embeddedAlertmanager(
     own: () => server.own,
     handler: (key) => server.handler(key),
     running: () => server.alertmanager,
+    silences: () => server.silences,
     receiverRoutes: (disk) =>
       server.alertmanager === null ? [] : receiverRoutes(server.alertmanager, destinations, disk),
     untestableIntegrations: (disk) =>

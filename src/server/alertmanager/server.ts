@@ -187,6 +187,11 @@ export class AlertmanagerServer {
   }
 
   /** Null before the start. */
+  get silences(): OpenAlertmanager['silences'] | null {
+    return this.#running?.silences ?? null
+  }
+
+  /** Null before the start. */
   get alertmanager(): Alertmanager | null {
     return this.#running?.alertmanager ?? null
   }

@@ -93,6 +93,7 @@ export function maintenanceBackend(
         reason,
         publicText: publicText.trim() || null,
         updatedMs: nowMs,
+        updatedNanos: 0,
         unmarked: null,
         externalLabels: [],
         outageRules: [],

@@ -296,8 +296,8 @@ export class Server {
   }
 
   #recordMaintenance(): void {
-    const silences = this.#deps.alertmanager?.running()?.silences
-    if (silences === undefined) return
+    const silences = this.#deps.alertmanager?.silences() ?? null
+    if (silences === null) return
 
     const labelling = () => {
       const { config, groups } = this.#configuration.effective

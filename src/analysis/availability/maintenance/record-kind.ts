@@ -2,7 +2,7 @@
 import type { RecordKind } from '../../../../cluster/shared-state/records.ts'
 import { maintenanceLimits } from '../../../../protocols/http/maintenance.ts'
 import { parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
-import { integer, list, object, text, textOf, type Shape } from '../../../core/base/shape.ts'
+import { integer, list, object, text, textOf, withDefault, type Shape } from '../../../core/base/shape.ts'
 import { dayMs } from '../../../core/base/time/units.ts'
 import type { MaintenanceWindow } from './window.ts'
 
@@ -28,6 +28,7 @@ export const windowKind: RecordKind<MaintenanceWindow> = {
     reason: text,
     publicText: nullable(text),
     updatedMs: integer,
+    updatedNanos: withDefault(integer, 0),
     unmarked: nullable(object({ author: text, reason: text, atMs: integer })),
     externalLabels: list(text),
     outageRules: list(object({ metric: oneOf('up', 'probe_success'), labels: list(text) })),
@@ -43,11 +44,8 @@ export const windowKind: RecordKind<MaintenanceWindow> = {
 function supersedes(window: MaintenanceWindow, known: MaintenanceWindow): boolean {
   // No later change of its silence marks a window again
   if ((window.unmarked === null) !== (known.unmarked === null)) return window.unmarked !== null
-  if (window.updatedMs !== known.updatedMs) return window.updatedMs > known.updatedMs
-
-  // The scheduler cuts an edited silence back to its window within the millisecond of the edit
-  const growthMs = window.endMs - window.startMs - (known.endMs - known.startMs)
-  return growthMs === 0 ? JSON.stringify(window) > JSON.stringify(known) : growthMs < 0
+  const order = window.updatedMs - known.updatedMs || (window.updatedNanos ?? 0) - (known.updatedNanos ?? 0)
+  return order === 0 ? JSON.stringify(window) > JSON.stringify(known) : order > 0
 }
 
 const matcherCharactersPerWindow = 1_000

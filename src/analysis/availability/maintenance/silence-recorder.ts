@@ -5,9 +5,12 @@
 //   new matchers                   the Alertmanager ends the silence and begins another, so there are two windows
 //   skipped, or no longer marked   the window is empty. It stays, so that no other node brings the older one back
 import type { SharedRecords } from '../../../../cluster/shared-state/records.ts'
+import type { MeshSilence } from '../../../../protocols/alertmanager/silence.ts'
+import { msToNs } from '../../../../protocols/alertmanager/timestamp.ts'
 import { isMaintenance, maintenanceLimits, publicTextOf } from '../../../../protocols/http/maintenance.ts'
 import { isScheduleId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
-import type { Silence, Silences } from '../../../alerting/alertmanager/shared-state.ts'
+import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
+import type { SilenceStore } from '../../../alerting/alertmanager/silences.ts'
 import { onlyLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
 import type { MaintenanceWindow, OutageRule } from './window.ts'
@@ -16,7 +19,7 @@ import type { MaintenanceWindow, OutageRule } from './window.ts'
 export type AlertLabelling = Readonly<{ externalLabels: Labels; outageRules: readonly OutageRule[] }>
 
 export type RecorderDependencies = Readonly<{
-  silences: Pick<Silences, 'all' | 'onChange'>
+  silences: Pick<SilenceStore, 'all' | 'onChange' | 'version'>
   records: SharedRecords<MaintenanceWindow>
   labelling: () => AlertLabelling
   clock: Clock
@@ -26,7 +29,7 @@ export class SilenceRecorder {
   readonly #deps: RecorderDependencies
   readonly #unsubscribe: () => void
   /** Changes are recorded together, because each write has all windows, and many schedules start at the same time. */
-  readonly #changed = new Map<string, Silence>()
+  readonly #changed = new Map<string, MeshSilence>()
   #timer: Timer | null = null
 
   /** Also records the existing silences, which makes up for a crash between a change and its record. */
@@ -43,12 +46,12 @@ export class SilenceRecorder {
   }
 
   #note(silence: Silence): void {
-    const { records, clock } = this.#deps
+    const { silences, records, clock } = this.#deps
     if (isScheduleId(silence.id)) return
     const isKnown = records.get(silence.id) !== undefined || this.#changed.has(silence.id)
     if (!isKnown && !isMaintenance(silence)) return
 
-    this.#changed.set(silence.id, silence)
+    this.#changed.set(silence.id, silences.version(silence.id)!)
     this.#timer ??= clock.after(0, () => this.#flush())
   }
 
@@ -59,9 +62,7 @@ export class SilenceRecorder {
     if (this.#changed.size === 0) return
 
     const presentLabelling = labelling()
-    const windows = Array.from(this.#changed.values(), (silence) =>
-      windowOf(silence, records.get(silence.id) ?? presentLabelling),
-    )
+    const windows = Array.from(this.#changed, ([id, mesh]) => windowOf(mesh, records.get(id) ?? presentLabelling))
     this.#changed.clear()
     try {
       records.put(windows)
@@ -71,7 +72,10 @@ export class SilenceRecorder {
   }
 }
 
-function windowOf(silence: Silence, { externalLabels, outageRules }: AlertLabelling): MaintenanceWindow {
+function windowOf(
+  { silence, updatedAtNs }: MeshSilence,
+  { externalLabels, outageRules }: AlertLabelling,
+): MaintenanceWindow {
   const { id, matcherSets, startsAtMs, endsAtMs, updatedAtMs, createdBy, comment } = silence
   const { authorLengthMax, reasonLengthMax, publicTextLengthMax } = maintenanceLimits
   const matchedNames = new Set(matcherSets.flat().map(({ name }) => name))
@@ -85,6 +89,7 @@ function windowOf(silence: Silence, { externalLabels, outageRules }: AlertLabell
     reason: cut(comment, reasonLengthMax),
     publicText: cut(publicTextOf(silence) ?? '', publicTextLengthMax) || null,
     updatedMs: Math.floor(updatedAtMs),
+    updatedNanos: Number(updatedAtNs % msToNs(1)),
     unmarked: null,
     externalLabels: onlyLabels(externalLabels, matchedNames),
     outageRules: rulesNamedBy(outageRules, matchedNames),

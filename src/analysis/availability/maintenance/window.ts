@@ -21,6 +21,8 @@ export type MaintenanceWindow = Readonly<{
   publicText: string | null
   /** The window's version: the time of its last change. */
   updatedMs: number
+  /** Orders the changes of a silence within one millisecond, as while a peer's clock is ahead. Default: 0. */
+  updatedNanos?: number
   unmarked: Unmarking | null
   // What alerts had besides their target's labels, as far as the matchers name it. It is recorded, so that a later
   // change of the configuration does not change past figures
