@@ -30,7 +30,14 @@ export type PanelKind =
   | 'histogram'
   | 'alerts'
   | 'dashboards'
+  | 'availability'
   | 'none'
+
+/**
+ * The option that makes a bar gauge show the report of availability in place of its queries, which remain for Grafana.
+ * Its value names the variable that chooses the checks.
+ */
+export const availabilityOption = 'promhiveAvailabilityOf'
 
 export type VariableData = Readonly<{
   name: string
@@ -244,6 +251,8 @@ export type PanelOptions = Readonly<{
   keepsTime?: boolean
   keepsVariables?: boolean
   alertList?: AlertListOptions
+  /** For availability: the name of the variable that chooses the checks. */
+  checksVariable?: string
   showValue?: string
   mergesValues?: boolean
   xField?: string

@@ -1,6 +1,7 @@
 // Converts a panel from Grafana's classic JSON format to the `PanelData` that the web application draws. Each part that
 // cannot be shown gets a remark: a phrase such as "data links", which the panel lists after "not shown:".
 import {
+  availabilityOption,
   heatSchemes,
   type FieldData,
   type HeatColors,
@@ -41,7 +42,13 @@ const kinds: Readonly<Record<string, PanelKind>> = {
   dashlist: 'dashboards',
 }
 /** Kinds of panels without queries of their own. */
-const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboards']
+const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboards', 'availability']
+
+/** `none` is a panel that cannot be drawn. */
+function kindOf(type: string, options: Json): PanelKind {
+  if (type === 'bargauge' && availabilityOption in options) return 'availability'
+  return Object.hasOwn(kinds, type) ? kinds[type]! : 'none'
+}
 
 /** What a panel needs to know of its dashboard. */
 export type PanelContext = Readonly<{
@@ -76,8 +83,7 @@ export function panelOf(
   const type = textOf(panel['type'])
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
-  // `none` is a panel that cannot be drawn
-  const kind = Object.hasOwn(kinds, type) ? kinds[type]! : 'none'
+  const kind = kindOf(type, options)
 
   const {
     queries,
@@ -259,6 +265,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       keepsTime: options['keepTime'] === true,
       keepsVariables: options['includeVars'] === true,
     }),
+    ...(kind === 'availability' && { checksVariable: textOf(options[availabilityOption]) }),
     ...(kind === 'alerts' && { alertList: alertListOf(options) }),
     ...(kind === 'columns' && {
       stacking: optionalText(options['stacking']),

@@ -1,5 +1,6 @@
 // Builds built-in dashboards in the format of Grafana's files, so that they are drawn like all others, and Grafana can
 // open them.
+import { availabilityOption } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { appendAll } from '../../../core/base/append-all.ts'
 import type { Json } from '../json.ts'
 
@@ -14,6 +15,7 @@ type Panel = Readonly<{
   height?: number
   kind?: 'timeseries' | 'stat' | 'gauge' | 'bargauge' | 'table'
   unit?: string
+  decimals?: number
   /** Expressions by their legend, such as `{{instance}}`. */
   queries: Readonly<Record<string, string>>
   isStacked?: boolean
@@ -32,6 +34,8 @@ type Panel = Readonly<{
   noDataText?: string
   /** Texts that are shown instead of these values. */
   valueTexts?: Readonly<Record<string, string>>
+  /** For a bar gauge: the value of `availabilityOption`. */
+  availabilityOf?: string
 }>
 export type Row = Readonly<{ title: string; isCollapsed?: boolean; panels: readonly Panel[] }>
 
@@ -192,6 +196,7 @@ function panelOf(panel: Panel): Json {
     description = '',
     kind = 'timeseries',
     unit = 'short',
+    decimals,
     queries,
     isStacked = false,
     min,
@@ -231,6 +236,7 @@ function panelOf(panel: Panel): Json {
     fieldConfig: {
       defaults: {
         unit,
+        ...(decimals !== undefined && { decimals }),
         ...(noDataText !== undefined && { noValue: noDataText }),
         ...(min !== undefined && { min }),
         ...(max !== undefined && { max }),
@@ -254,7 +260,7 @@ function panelOf(panel: Panel): Json {
   }
 }
 
-function optionsOf({ kind = 'timeseries', showsName }: Panel, hasOneColor: boolean): Json {
+function optionsOf({ kind = 'timeseries', showsName, availabilityOf }: Panel, hasOneColor: boolean): Json {
   if (kind === 'table') return { showHeader: true }
   if (kind === 'timeseries')
     return {
@@ -267,5 +273,6 @@ function optionsOf({ kind = 'timeseries', showsName }: Panel, hasOneColor: boole
     ...(kind === 'stat' && { graphMode: 'none', colorMode: hasOneColor ? 'none' : 'value' }),
     ...(showsName === true && { textMode: 'value_and_name' }),
     ...(kind === 'bargauge' && { orientation: 'horizontal' }),
+    ...(availabilityOf !== undefined && { [availabilityOption]: availabilityOf }),
   }
 }

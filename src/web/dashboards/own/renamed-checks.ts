@@ -20,11 +20,14 @@ export const renameVariables = [
   { name: 'renamed', label: 'Renamed checks', query: `label_values(${checkMetrics.formerName}, instance)` },
 ].map((variable) => ({ ...variable, isHidden: true }))
 
+/** `end()` would be the start of the last step, and miss a rename since then. */
+const atEnd = '@ ${__to:date:seconds}'
+
 const formerLabels = 'former_job, former_instance'
 
 /** For each name that was given up after the window of a step began, the check that had it then. */
 const ownersIn = (windowMs: string): string =>
-  `bottomk by (${formerLabels}) (1, ${checkMetrics.formerName} @ end() > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
+  `bottomk by (${formerLabels}) (1, ${checkMetrics.formerName} ${atEnd} > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
 
 const withFormerLabels = (expr: string): string =>
   `label_replace(label_replace(${expr}, "former_job", "$1", "job", "(.*)"), "former_instance", "$1", "instance", "(.*)")`
@@ -43,7 +46,7 @@ export function acrossRenames(
     withFormerLabels(`${aggregation} without (machine, team) (${expression(selector)})`)
   const earlier =
     `${resultsOf('{instance=~"$former"}')} + on (${formerLabels}) group_left (job, instance) 0 * ${owners}` +
-    ` and on (job, instance) ${checkMetrics.formerName}${chosenChecks} @ end()`
+    ` and on (job, instance) ${checkMetrics.formerName}${chosenChecks} ${atEnd}`
   const own = `${resultsOf(chosen)} unless on (${formerLabels}) ${owners}`
   return `${aggregation} without (${formerLabels}) (${earlier} or ${own})`
 }

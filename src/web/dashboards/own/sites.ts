@@ -9,17 +9,33 @@ import { acrossRenames, availability, chosenChecks as chosenSites, renameVariabl
 /** 1 or 0 for each site. */
 const success = `probe_success${chosenSites}`
 /** Uses the last day's value, because a failed probe reports no certificate, although its expiry may be the cause. */
-const lastSeen = (metric: string, sites: string): string => `last_over_time(${metric}${sites}[1d])`
+const lastSeen = (metric: string, sites: string, offset: string): string =>
+  `last_over_time(${metric}${sites}[1d]${offset})`
 /** A blackbox exporter that accepts any certificate has no verified chain, and reports a negative time for it. */
-const certificateExpiry = (sites: string): string =>
-  `(${lastSeen('probe_ssl_last_chain_expiry_timestamp_seconds', sites)} > 0 or ${lastSeen('probe_ssl_earliest_cert_expiry', sites)})`
-const secondsLeft = (sites: string): string => `${certificateExpiry(sites)} - time() and probe_success${sites}`
-const responseTime = (sites: string): string => `probe_duration_seconds${sites} and probe_success${sites} == 1`
-const causes = (sites: string): string => `max_over_time(${checkMetrics.cause}${sites}[$__rate_interval])`
+const certificateExpiry = (sites: string, offset = ''): string =>
+  `(${lastSeen('probe_ssl_last_chain_expiry_timestamp_seconds', sites, offset)} > 0 or ${lastSeen('probe_ssl_earliest_cert_expiry', sites, offset)})`
+const secondsLeft = `${certificateExpiry(chosenSites)} - time() and ${success}`
+const slowestResponse = `max(probe_duration_seconds${chosenSites} and ${success} == 1)`
+
+/**
+ * A graph's last point is at the start of the present step, which over 30 days is up to an hour ago. So each point
+ * includes the step that it begins. Otherwise the latest outage would be missing, and all samples of a young server.
+ */
+const ahead = ' offset -$__interval'
+const newestInStep = (selector: string): string => `(last_over_time(${selector}[$__interval]${ahead}) or ${selector})`
+const isProbed = (sites: string): string => newestInStep(`probe_success${sites}`)
+
+const causes = (sites: string): string => `max_over_time(${checkMetrics.cause}${sites}[$__rate_interval]${ahead})`
 /** An average, so that a short outage between two points of a long range stays visible. */
 const successRatio = (sites: string): string =>
-  `avg_over_time(probe_success${sites}[$__rate_interval]) and probe_success${sites}`
-const phases = (sites: string): string => `probe_http_duration_seconds${sites}`
+  `avg_over_time(probe_success${sites}[$__rate_interval]${ahead}) and ${isProbed(sites)}`
+const responseTime = (sites: string): string =>
+  `${newestInStep(`probe_duration_seconds${sites}`)} and ${isProbed(sites)} == 1`
+const phases = (sites: string): string => newestInStep(`probe_http_duration_seconds${sites}`)
+const daysLeft = (sites: string): string =>
+  `(${certificateExpiry(sites, ahead)} - time()) / 86400 and ${isProbed(sites)}`
+/** Rounded down to the three decimals of a percentage that are shown. */
+const roundedAvailability = `floor((${availability}) * 1e5) / 1e5`
 /** A quarter of the grid's 24 columns. */
 const quarter = { width: 6 }
 
@@ -62,12 +78,12 @@ export const sites = dashboard({
         stat('Checks down', { down: `sum(1 - ${success})` }, { ...quarter, thresholds: { orange: 1, red: 1 } }),
         stat(
           'Slowest response',
-          { slowest: `max(${responseTime(chosenSites)})` },
+          { slowest: slowestResponse },
           { ...quarter, unit: 's', thresholds: { orange: 1, red: 5 }, noDataText: '–' },
         ),
         stat(
           'Next certificate expires in',
-          { left: `min(${secondsLeft(chosenSites)})` },
+          { left: `min(${secondsLeft})` },
           { ...quarter, unit: 's', noDataText: '–' },
         ),
         stat(
@@ -88,9 +104,13 @@ export const sites = dashboard({
       panels: [
         {
           title: 'Availability',
-          description: 'The share of successful probes in the time range. The worst come first.',
+          description:
+            'Rounded down, and the worst first. Promhive shows the figures of its report. Grafana shows the share of ' +
+            'successful probes instead, which counts maintenance as downtime and is not weighted by time.',
+          availabilityOf: 'instance',
           kind: 'bargauge',
           unit: 'percentunit',
+          decimals: 3,
           min: 0,
           max: 1,
           steps: [
@@ -98,7 +118,7 @@ export const sites = dashboard({
             { color: 'orange', value: 0.99 },
             { color: 'green', value: 0.999 },
           ],
-          queries: { [legend]: `sort(${named(`(${availability}) and ignoring (machine, team) ${success}`)})` },
+          queries: { [legend]: `sort(${named(`${roundedAvailability} and ignoring (machine, team) ${success}`)})` },
         },
         {
           ...stack('Causes of failures', 'short', {
@@ -112,7 +132,7 @@ export const sites = dashboard({
         stack('Average time by phase', 's', {
           '{{phase}}': `avg by (phase) (${acrossRenames('avg', phases)})`,
         }),
-        graph('Days until the certificate expires', 'short', bySite(`${acrossRenames('max', secondsLeft)} / 86400`)),
+        graph('Days until the certificate expires', 'short', bySite(acrossRenames('max', daysLeft))),
       ],
     },
   ],

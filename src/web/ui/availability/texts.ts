@@ -22,6 +22,9 @@ export const kindNames: Readonly<Record<ReportedKind, string>> = {
   exporter: 'exporter',
 }
 
+/** Leaves out the usual scheme, to save room. */
+export const shortName = ({ name }: ReportedTarget): string => name.replace(/^https:\/\//, '')
+
 /** `2026-12-21 03:02`. */
 export const minuteText = (ms: number): string => timeText(ms).slice(0, -':ss'.length)
 
@@ -42,7 +45,7 @@ export function figureNotes({ total, runs }: TargetAvailability): string[] {
 
 const maintenanceNotes = (total: Durations): string[] =>
   total.maintenanceMs > 0
-    ? [`${durationText(total.maintenanceMs)} maintenance`, `${printPercent(percentWithMaintenance(total))} with it`]
+    ? [`${durationText(total.maintenanceMs)} maintenance (${printPercent(percentWithMaintenance(total))} with it)`]
     : []
 
 const missedRunNotes = (runs: CronRuns): string[] =>

@@ -26,6 +26,7 @@ function failuresOf(time: string, expr: string, instance: string, expected: read
     .replaceAll('$renamed', '(old|db)')
     .replaceAll('$__interval_ms', '30000')
     .replaceAll('$__interval', '30s')
+    .replaceAll('${__to:date:seconds}', '600')
     .replaceAll('$__range', '15m')
   const script = `${series}\neval ${time} ${query}\n  ${expected.join('\n  ')}\n`
   const { evals, problem } = runScript(script, ownScripts[0].options)

@@ -3,6 +3,7 @@
 // `source` describes the selected panel as the dashboard's file has it, and `panel` as it is drawn.
 import { Copy, Trash2 } from 'lucide'
 import { useEffect } from 'preact/hooks'
+import { availabilityOption } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../design/button.tsx'
 import { Notice } from '../../design/notice.tsx'
 import type { Section } from '../arrange.ts'
@@ -42,6 +43,7 @@ const settingsByKind = {
   text: [],
   alerts: [],
   dashboards: [],
+  availability: [],
   row: [],
   none: [],
 }
@@ -136,6 +138,12 @@ function PanelSettings(props: SettingsProps) {
       <Group title="Visualization" summary={kindName} isOpenAtFirst>
         <KindChoice type={kind} set={setKind} />
       </Group>
+      {panel.kind === 'availability' && (
+        <Notice kind="info">
+          This panel shows the report of availability, and only Grafana runs its query. To use the query here too,
+          remove <code>{availabilityOption}</code> in the tab JSON.
+        </Notice>
+      )}
       {panel.kind === 'text' ? (
         <Group title="Text" summary={textModeNames[panel.options.mode ?? ''] ?? 'Markdown'} isOpenAtFirst>
           <TextArea

@@ -26,6 +26,7 @@ const loaders: Readonly<Partial<Record<PanelKind, () => Promise<Body>>>> = {
   timeline: async () => (await import('./timeline.tsx')).default,
   text: async () => (await import('./text.tsx')).default,
   alerts: async () => (await import('./lists.tsx')).AlertsPanel,
+  availability: async () => (await import('./availability.tsx')).default,
   dashboards: async () => (await import('./lists.tsx')).DashboardsPanel,
 }
 const loadedBodies = new Map<PanelKind, Body>()
@@ -75,7 +76,8 @@ export function mapsNoData({ kind, field }: PanelData, { problems }: PanelAnswer
 }
 
 /** Kinds of panels without queries. */
-export const hasNoQueries = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)
+export const hasNoQueries = (kind: PanelKind): boolean =>
+  ['text', 'alerts', 'dashboards', 'availability', 'none', 'row'].includes(kind)
 
 /** Whether all values are NaN, as for ratios of rates that are zero, so that there is nothing to draw. */
 export const hasNoNumbers = ({ items }: PanelAnswer): boolean => {

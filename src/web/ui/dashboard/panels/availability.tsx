@@ -1,0 +1,56 @@
+// A panel with the figures of the report of availability, for the checks that a variable chooses.
+import { availabilityPath, reportedKinds, type AvailabilityReport } from '../../../../../protocols/http/availability.ts'
+import { distinctionsOf, figureNotes, figureText, minuteText, shortName, worstFirst } from '../../availability/texts.ts'
+import { ShareBar } from '../../parts/share-bar.tsx'
+import { callApi, formOf } from '../../server/api.ts'
+import { isReliable, useLoad } from '../../server/load.ts'
+import { allValue } from '../variables/variables.ts'
+import { Message } from './message.tsx'
+import styles from './panel-availability.module.css'
+import type { PanelProps } from './props.ts'
+
+const checkedKinds = reportedKinds.filter((kind) => kind !== 'machine' && kind !== 'exporter')
+
+export default function AvailabilityPanel({ panel, shown, scope, time }: PanelProps) {
+  const variable = scope[panel.options.checksVariable ?? ''] ?? allValue
+  const chosen = typeof variable === 'string' ? [variable] : variable.chosen
+  const period = { since: new Date(shown.startMs).toISOString(), until: new Date(shown.endMs).toISOString() }
+  // A refresh keeps the previous answer in view, while another choice of the user does not
+  const parameters = { kind: checkedKinds, target: chosen.includes(allValue) ? [] : chosen }
+  const loaded = useLoad(
+    JSON.stringify([parameters, time]),
+    (signal) => callApi<AvailabilityReport>(availabilityPath.slice(1), { ...parameters, ...period }, signal),
+    { tick: JSON.stringify(period) },
+  )
+  const report = loaded.answer?.data
+  if (report === undefined) return null
+  if (report.targets.length === 0) return isReliable(loaded) ? <Message title="No data" /> : null
+
+  const distinctions = distinctionsOf(report.targets)
+  const { dataStartMs } = report
+  return (
+    <div class={styles.panel} tabIndex={0} role="group" aria-label="Availability of each check">
+      {dataStartMs !== null && dataStartMs > report.period.startMs && (
+        <p class="quiet">The data begins at {minuteText(dataStartMs)}.</p>
+      )}
+      <ul>
+        {worstFirst(report.targets).map((target) => (
+          <li key={target.id}>
+            <a href={`availability?${formOf({ ...period, search: target.name, open: target.id }).toString()}`}>
+              {shortName(target)} {distinctions.get(target.id)}
+            </a>
+            <small>{figureNotes(target).join(', ')}</small>
+            <b>{figureText(target)}</b>
+            <ShareBar
+              shares={[
+                ['good', target.total.upMs],
+                ['plain', target.total.maintenanceMs],
+                ['bad', target.total.downMs],
+              ]}
+            />
+          </li>
+        ))}
+      </ul>
+    </div>
+  )
+}
