@@ -1,6 +1,6 @@
 // What stands above the rows of the report: where its data begins, and the numbers that sum it up.
 import type { AvailabilityReport, TargetAvailability } from '../../../../../protocols/http/availability.ts'
-import { minuteText } from '../../availability/texts.ts'
+import { minuteText, shortName } from '../../availability/texts.ts'
 import { Notice } from '../../design/notice.tsx'
 import { lengthText } from '../../incidents/incident-text.ts'
 import { CopyButton } from '../../parts/copy-button.tsx'
@@ -27,7 +27,9 @@ export const HistoryNotices = ({ report: { period, dataStartMs, historyCommand }
 const longestMs = ({ longestOutage }: TargetAvailability): number =>
   longestOutage === null ? 0 : longestOutage.endMs - longestOutage.startMs
 
-export function Totals({ targets }: Readonly<{ targets: readonly TargetAvailability[] }>) {
+/** Leaves out cron jobs: one failed run of a daily job would count as an outage of a day. */
+export function Totals({ targets: all }: Readonly<{ targets: readonly TargetAvailability[] }>) {
+  const targets = all.filter(({ runs }) => runs === null)
   // A target without data is not known to be free of downtime
   const known = targets.filter(({ dataStartMs }) => dataStartMs !== null)
   if (known.length === 0) return null
@@ -46,7 +48,7 @@ export function Totals({ targets }: Readonly<{ targets: readonly TargetAvailabil
       </KeyFigure>
       <KeyFigure name="Outages" value={countText(known.reduce((sum, { outageCount }) => sum + outageCount, 0))} />
       <KeyFigure name="Longest outage" value={longestMs(worst) > 0 ? lengthText(longestMs(worst)) : '–'}>
-        {longestMs(worst) > 0 && worst.name}
+        {longestMs(worst) > 0 && shortName(worst)}
       </KeyFigure>
       {verdicts.length > 0 && (
         <KeyFigure

@@ -2,7 +2,7 @@
 import { ChevronDown, ChevronRight } from 'lucide'
 import type { ReportDay, TargetAvailability, TargetObjective } from '../../../../../protocols/http/availability.ts'
 import { printBudget } from '../../../../../protocols/http/objectives.ts'
-import { figureNotes, figureText, kindNames } from '../../availability/texts.ts'
+import { figureNotes, figureText, kindNames, shortName } from '../../availability/texts.ts'
 import { Icon } from '../../design/icon.tsx'
 import { State } from '../../design/state.tsx'
 import { lengthText } from '../../incidents/incident-text.ts'
@@ -58,12 +58,13 @@ export function TargetTable({ title, targets, days, period, distinctions, showsB
               <tr>
                 <th scope="row" class={styles.name}>
                   <button type="button" aria-expanded={isOpen} onClick={() => toggle(target.id)}>
-                    <Icon of={isOpen ? ChevronDown : ChevronRight} /> <span>{target.name}</span>
+                    <Icon of={isOpen ? ChevronDown : ChevronRight} /> <span>{shortName(target)}</span>
                   </button>
                   <small>{aboutText(target, distinctions.get(target.id) ?? '')}</small>
                 </th>
                 <td class={styles.days}>
                   <DailyBars target={target} days={days} />
+                  <small>{figureNotes(target).join(' · ')}</small>
                 </td>
                 <td class={styles.figure}>
                   <Figure target={target} />
@@ -91,8 +92,8 @@ export function TargetTable({ title, targets, days, period, distinctions, showsB
 }
 
 function aboutText({ kind, team, labels, isRemoved }: TargetAvailability, distinction: string): string {
-  const what = kind === 'exporter' ? (labels['job'] ?? kindNames[kind]) : kindNames[kind]
-  return [what, distinction, team && `team ${team}`, isRemoved && 'removed'].filter(Boolean).join(' · ')
+  const detail = distinction || (kind === 'exporter' && labels['job'])
+  return [kindNames[kind], detail, team && `team ${team}`, isRemoved && 'removed'].filter(Boolean).join(' · ')
 }
 
 const Figure = ({ target }: Readonly<{ target: TargetAvailability }>) => (
@@ -103,9 +104,6 @@ const Figure = ({ target }: Readonly<{ target: TargetAvailability }>) => (
         <State of="bad">below {target.objective.percent} %</State>
       </small>
     )}
-    {figureNotes(target).map((note) => (
-      <small key={note}>{note}</small>
-    ))}
   </>
 )
 
