@@ -6,7 +6,7 @@
 //   POST /api/promhive/status_page/destinations       directory, listen, bucket; likewise. Empty stops publishing there
 //   POST /api/promhive/status_page/services           name, and `target` for each check; `job` tells targets apart
 //   POST /api/promhive/status_page/services/rename    service, name
-//   POST /api/promhive/status_page/services/remove    service, target, or both
+//   POST /api/promhive/status_page/services/remove    service; with `target` and `job`, only that check
 //   POST /api/promhive/status_page/notes              text, and `service` for each that it concerns
 //   POST /api/promhive/status_page/notes/update       text, note
 //   POST /api/promhive/status_page/notes/end          text, note

@@ -56,13 +56,17 @@ export class Services {
   /** Removes a service, or else a check from all services. */
   remove(given: string): void {
     const service = this.#find(given)
-    if (service === undefined) this.removeCheck(given, this.list())
+    if (service === undefined) this.removeCheck(given, '', this.list())
     else this.#keepOnly(service, [])
   }
 
-  /** A service goes with its last check. */
-  removeCheck(given: string, services: readonly ServiceRecord[]): void {
+  /**
+   * A service goes with its last check.
+   * @param job '' for any.
+   */
+  removeCheck(given: string, job: string, services: readonly ServiceRecord[]): void {
     const isGiven = (check: ChosenCheck): boolean => {
+      if (job !== '' && this.#presentName(check).job !== job) return false
       const target = targetOf(check, this.#deps.targets())
       return target === undefined ? check.instance === given : isMeant(given, target)
     }

@@ -162,10 +162,10 @@ export class StatusPage implements StatusPageBackend {
     return this.#change(({ services }) => services.rename(service, name))
   }
 
-  removeService(service: string, target: string): Promise<void> {
+  removeService(service: string, target: string, job: string): Promise<void> {
     return this.#change(({ services }) => {
-      if (service !== '' && target !== '') services.removeCheck(target, [services.require(service)])
-      else services.remove(service || target)
+      if (target === '') services.remove(service)
+      else services.removeCheck(target, job, service === '' ? services.list() : [services.require(service)])
     })
   }
 

@@ -109,5 +109,5 @@ export function headline(status: PublicStatus): string {
   const affected = services.filter((service) => service.state === 'down' || service.state === 'partial')
   if (affected.length > 1)
     return state === 'down' ? 'All services are down' : `${affected.length} services have an outage`
-  return `${affected[0]!.name}: ${serviceStateTexts[affected[0]!.state].toLowerCase()}`
+  return `${affected[0]!.name} ${affected[0]!.state === 'down' ? 'is down' : 'has a partial outage'}`
 }

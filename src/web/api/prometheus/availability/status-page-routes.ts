@@ -26,8 +26,8 @@ export interface StatusPageBackend {
   changeDestinations(changes: DestinationChanges): Promise<void>
   addService(name: string, targets: readonly string[], job: string): Promise<void>
   renameService(service: string, name: string): Promise<void>
-  /** With both, removes only this check of this service. Either may be ''. */
-  removeService(service: string, target: string): Promise<void>
+  /** With a target, removes only that check: from this service, or for '' from all. */
+  removeService(service: string, target: string, job: string): Promise<void>
   postNote(text: string, services: readonly string[]): Promise<void>
   updateNote(id: string, text: string): Promise<void>
   endNote(id: string, text: string): Promise<void>
@@ -85,8 +85,8 @@ const changes: readonly Change[] = [
   {
     path: 'services/remove',
     right: 'admin',
-    parameters: ['service', 'target'],
-    apply: (page, form) => page.removeService(form.first('service'), form.first('target')),
+    parameters: ['service', 'target', 'job'],
+    apply: (page, form) => page.removeService(form.first('service'), form.first('target'), form.first('job')),
   },
   {
     path: 'notes',

@@ -50,6 +50,7 @@ export const statusPage: ApiTopic = {
     change('services/remove', 'Remove a service, or one of its checks', [
       optional('service', service),
       optional('target', 'Removes only this check. Without `service`, from all services.'),
+      optional('job', 'Tells targets of the same name apart.'),
     ]),
     change('notes', 'Post a note', [
       required('text', 'Plain text.'),

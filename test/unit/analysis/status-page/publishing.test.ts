@@ -1,0 +1,116 @@
+import { expect, it } from 'vitest'
+import { directoryFolder } from '../../../../src/analysis/status-page/publishing/directory.ts'
+import { Publisher } from '../../../../src/analysis/status-page/publishing/publisher.ts'
+import { StoredPage } from '../../../../src/analysis/status-page/publishing/stored-page.ts'
+import { openStatusPageRecords } from '../../../../src/analysis/status-page/records.ts'
+import { utf8Bytes, utf8Text } from '../../../../src/core/base/bytes.ts'
+import { silentLogger } from '../../../../src/core/base/logger.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../../../src/core/ports/simulated/random.ts'
+import { healthyStatus } from '../../../support/status-page.ts'
+
+const pageNames = ['.promhive-status-page', 'feed.atom', 'index.html', 'shop.svg', 'status.json']
+
+/** Its nodes share one disk, on which /bucket stands for the bucket. */
+function newWorld() {
+  const clock = simulatedClock(1e12)
+  const disk = simulatedDisk(simulatedRandom(1))
+  const { nodes } = openStatusPageRecords('/data', { clock, disk, logger: silentLogger })
+  const world = {
+    ...{ clock, disk },
+    destinations: { listen: '', directory: '/www', bucket: false },
+    services: [{ id: 'shop', name: 'Shop', state: 'up', history: null }],
+    liveNodes: [] as number[],
+    failingNodes: [] as number[],
+    /** The node and the time of each write of status.json. */
+    writes: [] as [node: number, ms: number][],
+    json: (directory = '/www') => JSON.parse(utf8Text(disk.read(`${directory}/status.json`))),
+    async start(node = 0) {
+      const open = async (kind, address) => {
+        const folder = directoryFolder(disk, kind === 'bucket' ? '/bucket' : address, String(node))
+        const write = async (file) => {
+          if (world.failingNodes.includes(node)) throw new Error('refused')
+          if (file.name === 'status.json') world.writes.push([node, clock.nowMs()])
+          await folder.write(file)
+        }
+        return new StoredPage({ ...folder, write })
+      }
+      const publisher = new Publisher({
+        ...{ open, nodes, clock, logger: silentLogger, onResult() {} },
+        observe: async () => ({ ...base, checkedMs: clock.nowMs(), services: world.services }),
+        destinations: () => world.destinations,
+        standing: () => ({
+          ...{ node, isMember: true, isInMinority: false },
+          liveNodes: world.liveNodes.filter((other) => other !== node),
+        }),
+      })
+      await publisher.refresh()
+      return publisher
+    },
+  }
+  const base = { ...healthyStatus(clock.nowMs()), timezone: 'UTC' }
+  return world
+}
+
+it('publishes each change, at least every minute, and no state after a stop', async () => {
+  const world = newWorld()
+  const publisher = await world.start()
+  await world.clock.advance(130_000)
+  expect(world.writes.map(([, ms]) => ms - 1e12)).toEqual([0, 50_000, 100_000])
+
+  world.services = [{ ...world.services[0], state: 'down' }]
+  await world.clock.advance(10_000)
+  expect(world.json().state).toBe('down')
+  await publisher.stop()
+  expect(world.json().state).toBe('unknown')
+})
+
+it('removes its own files and no others, also if it was down when the page was turned off', async () => {
+  const world = newWorld()
+  const publisher = await world.start()
+  expect(world.disk.list('/www')).toEqual(pageNames)
+  for (const name of ['logo.svg', 'api.svg']) world.disk.write(`/www/${name}`, utf8Bytes('theirs'))
+
+  world.services = [{ ...world.services[0], id: 'api' }]
+  await publisher.refresh()
+  expect(world.disk.exists('/www/shop.svg')).toBe(false)
+  expect(publisher.used[0].problem).toContain("api.svg is somebody else's file")
+
+  await publisher.stop()
+  world.destinations = { ...world.destinations, directory: '' }
+  expect((await world.start()).used).toEqual([])
+  expect(world.disk.list('/www')).toEqual(['api.svg', 'logo.svg'])
+  expect(utf8Text(world.disk.read('/www/api.svg'))).toBe('theirs')
+})
+
+it('a directory with other files is refused, and the page stays where it was', async () => {
+  const world = newWorld()
+  const publisher = await world.start()
+  world.disk.makeDirectory('/site')
+  world.disk.write('/site/index.html', utf8Bytes('theirs'))
+  await expect(publisher.tryAndSave({ directory: '/site' }, expect.unreachable)).rejects.toThrow('it has other files')
+  expect([world.disk.list('/site'), world.disk.list('/www')]).toEqual([['index.html'], pageNames])
+})
+
+it('one node writes the bucket, and the next takes over while it fails', async () => {
+  const world = newWorld()
+  world.destinations = { listen: '', directory: '', bucket: true }
+  world.liveNodes = [1, 2, 3]
+  const publishers = [await world.start(1), await world.start(2), await world.start(3)]
+  const writersAfter = async (change) => {
+    await change()
+    await world.clock.advance(70_000)
+    world.writes = []
+    await world.clock.advance(60_000)
+    return [...new Set(world.writes.map(([node]) => node))]
+  }
+  expect(await writersAfter(() => {})).toEqual([1])
+  expect(await writersAfter(() => (world.failingNodes = [1]))).toEqual([2])
+  expect(publishers[0].used[0].problem).toBe('refused')
+  expect(await writersAfter(() => (world.failingNodes = []))).toEqual([1])
+
+  await publishers[0].stop()
+  expect(world.json('/bucket').state).toBe('up')
+  expect(await writersAfter(() => (world.liveNodes = [2, 3]))).toEqual([2])
+})

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest'
+import { checkStatus, outageAlerts, serviceState } from '../../../../src/analysis/status-page/states.ts'
+
+const target = { intervalMs: 60_000, timeoutMs: 10_000 }
+
+/** A character for each minute up to now: a success, a failure (x), the end of the series ($) or no sample (_). */
+function seriesOf(minutes: string) {
+  const values = { '.': 1, x: 0, $: NaN }
+  const samples = [...minutes].flatMap((char, index) =>
+    char === '_' ? [] : [[(index + 1 - minutes.length) * 60_000, values[char]]],
+  )
+  return { times: Float64Array.from(samples, ([ms]) => ms), values: Float64Array.from(samples, ([, value]) => value) }
+}
+
+it.each([
+  ['a success', '...', undefined, false, 'up'],
+  ['a failure before its alert fires', '.xxxxxxxx', 'pending', false, 'up'],
+  ['a firing alert, even between failures', '.xx.', 'firing', false, 'down'],
+  ['a short failure without a rule', '..xxx', undefined, false, 'up'],
+  ['a long failure without a rule', '.xxxxxx', undefined, false, 'down'],
+  ['an alert that is missing while its rule moves', '.xx', undefined, true, 'down'],
+  ['a recovery', 'xx.', undefined, true, 'up'],
+  ['a check that cannot run', '..$', undefined, false, 'unknown'],
+  ['one missed check', '..__', undefined, false, 'up'],
+  ['an old result', '..___', undefined, false, 'unknown'],
+  ['no result', '_', undefined, false, 'unknown'],
+  ['changed labels', '.$ _.', undefined, false, 'up'],
+])('%s', (_, minutes, alert, wasDown, expected) => {
+  expect(checkStatus({ target, series: minutes.split(' ').map(seriesOf), alert, wasDown }, 0).state).toBe(expected)
+})
+
+it.each([
+  ['SiteDown', {}, {}, 'firing'],
+  ['Own', { annotations: ['promhive_target_down', 'true'] }, {}, 'firing'],
+  ['CertificateExpiresSoon', {}, {}, undefined],
+  ['TargetDown', { annotations: ['promhive_target_down', 'true'] }, {}, undefined],
+  ['SiteDown', {}, { owner: ['team', 'a'] }, undefined],
+  ['SiteDown', {}, { pausedUntilMs: 1 }, undefined],
+])('the alert %s with %j in a group with %j is %s for a probe', (name, rule, group, expected) => {
+  const alerts = [{ labels: ['instance', 'shop', 'job', 'sites'], state: 'firing' }]
+  const alertOf = outageAlerts([{ ...group, rules: [{ kind: 'alerting', name, annotations: [], alerts, ...rule }] }])
+  expect(alertOf({ job: 'sites', instance: 'shop' }, 'probe')).toBe(expected)
+  expect(alertOf({ job: 'other', instance: 'shop' }, 'probe')).toBeUndefined()
+})
+
+it.each([
+  ['up up', 'up'],
+  ['up unknown', 'unknown'],
+  ['down unknown', 'partial'],
+  ['down down', 'down'],
+  ['down* up', 'maintenance'],
+  ['up* down', 'partial'],
+])('a service with the checks %s, * in maintenance, is %s', (checks, expected) => {
+  const facts = checks.split(' ').map((text) => ({ state: text.replace('*', ''), isInMaintenance: text.includes('*') }))
+  expect(serviceState(facts)).toBe(expected)
+})
