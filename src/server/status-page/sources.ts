@@ -25,7 +25,7 @@ export function sourcesOf({ roles, backend: { rules, series }, maintenance }: St
     reportedName: ({ instance }) => instance,
     ruleGroups: () => rules.groups(),
     samples(matchers, startMs, endMs) {
-      const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true }
+      const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true, partialResponse: true }
       return series.reserving(new Cancel(), 'show fewer checks', (reservation) => series.samples(query, reservation))
     },
     maintenance,
