@@ -7,6 +7,7 @@ import {
   leftoverTest,
   type ChangedTargets,
 } from '../../../protocols/http/targets/changed-targets.ts'
+import { parseDuration } from '../../core/model/duration.ts'
 import { labelsFromObject } from '../../core/model/labels.ts'
 import { httpStatusMetric, successMetric } from '../../config/built-in-rules/checks.ts'
 import { RuleSelectors } from '../../server/targets/rule-selectors.ts'
@@ -15,10 +16,16 @@ export type Section = Readonly<{ title: string; lines: readonly string[] }>
 /** Returns the `data` of a response of the API. */
 export type Get = <T>(path: string, parameters?: Readonly<Record<string, string>>) => Promise<T>
 
+export type ScrapedTarget = Readonly<{
+  labels: Readonly<Record<string, string>>
+  lastScrape: string
+  scrapeInterval: string
+}>
+
 type Sample = Readonly<{ metric: Readonly<Record<string, string>>; value: readonly [seconds: number, value: string] }>
 type RuleGroups = Readonly<{ groups: readonly Readonly<{ rules: readonly Readonly<{ query: string }>[] }>[] }>
 
-const targetOf = ({ metric }: Sample): string => JSON.stringify([metric['job'], metric['instance']])
+const targetOf = ({ metric }: Pick<Sample, 'metric'>): string => JSON.stringify([metric['job'], metric['instance']])
 const nameOf = ({ metric }: Sample): string => metric['instance'] ?? ''
 
 const unknownText = 'unknown while new samples are not stored. See the alerts.'
@@ -28,7 +35,12 @@ export const allUnknown: Section = { title: `Sites and checks: ${unknownText}`, 
  * @param faultSinceMs since when a disk has refused samples; null if none does. Older results are outdated, but other
  * nodes of a hive may store new ones.
  */
-export async function checkSections(get: Get, serverUrl: string, faultSinceMs: number | null): Promise<Section[]> {
+export async function checkSections(
+  get: Get,
+  serverUrl: string,
+  targets: readonly ScrapedTarget[],
+  faultSinceMs: number | null,
+): Promise<Section[]> {
   // After a restart, a removed or renamed check still has its last result. If the server does not say which those are,
   // as to a tenant, all results count
   const changes = await get<ChangedTargets>(`/${changedTargetsPath}`).catch(() => null)
@@ -46,12 +58,15 @@ export async function checkSections(get: Get, serverUrl: string, faultSinceMs: n
 
   // After a move to a node that cannot run a check, the last result of the former node is still found
   const cannotRun = `${checkMetrics.error} == 1`
-  const outdated = faultSinceMs === null ? [] : await query(withoutResultSince(faultSinceMs / 1000))
+  const outdated =
+    faultSinceMs === null
+      ? behindTheirScrapes(await query(resultTimes), targets)
+      : await query(withoutResultSince(faultSinceMs / 1000))
   const outdatedTargets = new Set(outdated.map(targetOf))
   const isCurrent = (sample: Sample): boolean => !outdatedTargets.has(targetOf(sample))
   const probes = (await query(`${successMetric} unless on (job, instance) ${cannotRun}`)).filter(isCurrent)
   const notRun = (await query(cannotRun)).filter(isCurrent)
-  if (probes.length + notRun.length === 0) return faultSinceMs === null ? [] : [allUnknown]
+  if (probes.length + notRun.length === 0) return faultSinceMs === null && outdated.length === 0 ? [] : [allUnknown]
   const kinds = await labelByTarget(checkMetrics.info, 'kind')
   const causes = await labelByTarget(`topk by (job, instance) (1, timestamp(${checkMetrics.cause}))`, 'cause')
 
@@ -84,6 +99,24 @@ export async function checkSections(get: Get, serverUrl: string, faultSinceMs: n
       : [{ title: `${outdated.length} more: ${unknownText}`, lines: outdated.map(nameOf) }]),
     ...(await probesWithoutAlert(otherProbes, get, serverUrl)),
   ]
+}
+
+const resultTimes = `max by (job, instance) (timestamp(${checkMetrics.error}) or timestamp(${successMetric}))`
+/** A busy server may take this long to store a result. */
+const storingMsMax = 10_000
+
+/**
+ * A fault of the disk is listed only after it has lasted. Until then, only the missing results of scrapes show it.
+ * @param times the results of `resultTimes`.
+ */
+function behindTheirScrapes(times: readonly Sample[], targets: readonly ScrapedTarget[]): Sample[] {
+  const byKey = new Map(targets.map((target) => [targetOf({ metric: target.labels }), target]))
+  return times.filter((sample) => {
+    const target = byKey.get(targetOf(sample))
+    if (target === undefined) return false
+    const behindMs = Date.parse(target.lastScrape) - Number(sample.value[1]) * 1000
+    return behindMs > parseDuration(target.scrapeInterval).ms + storingMsMax
+  })
 }
 
 /** A query for the targets that had a result at this time, and have none after it. */

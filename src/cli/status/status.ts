@@ -22,11 +22,11 @@ import { redactUrl } from '../../core/model/net/url.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { allUnknown, checkSections, type Get, type Section } from './checks.ts'
+import { allUnknown, checkSections, type Get, type ScrapedTarget, type Section } from './checks.ts'
 
 export type StatusFlags = Readonly<{ url: string; 'http.config.file': string }>
 
-type Target = Readonly<{ labels: Readonly<Record<string, string>>; health: string; lastError: string }>
+type Target = ScrapedTarget & Readonly<{ health: string; lastError: string }>
 type Notice = Readonly<{ text: string; active: boolean }>
 
 const shownLinesMax = 10
@@ -57,7 +57,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
     const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
     const blindSpots = await fetchBlindSpots(client)
-    const checks = await currentChecks(get, url, blindSpots?.data ?? [])
+    const checks = await currentChecks(get, url, activeTargets, blindSpots?.data ?? [])
 
     const activeNotices = notices.filter(({ active }) => active).map(({ text }) => text)
     printSection(`The server at ${url} is running.`, activeNotices)
@@ -96,11 +96,17 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
   }
 }
 
-async function currentChecks(get: Get, url: string, blindSpots: readonly BlindSpot[]): Promise<Section[]> {
+async function currentChecks(
+  get: Get,
+  url: string,
+  targets: readonly Target[],
+  blindSpots: readonly BlindSpot[],
+): Promise<Section[]> {
   const faults = blindSpots.filter(({ labels }) => keepsSamplesUnstored(labels['cause']))
   // After the clock was set back, old results look like new ones
   if (faults.some(({ kind }) => kind === 'wrong-clock')) return [allUnknown]
-  return checkSections(get, url, faults.length === 0 ? null : largest(faults.map(({ since }) => Date.parse(since))))
+  const faultSinceMs = faults.length === 0 ? null : largest(faults.map(({ since }) => Date.parse(since)))
+  return checkSections(get, url, targets, faultSinceMs)
 }
 
 /** An incident has the annotations of the time when it fired, but a summary often quotes a value that has changed. */

@@ -45,6 +45,24 @@ it('leaves out the last result of a removed check', async () => {
   expect(lines).toEqual(expect.arrayContaining(['Sites: 0 of 1 up', '  shop is down']))
 })
 
+it.each([
+  [1_000, 'Sites: 1 of 1 up'],
+  [985, 'Sites: 1 of 1 up'],
+  [970, 'Sites and checks: unknown while new samples are not stored. See the alerts.'],
+])('after a check at 1000 s, with the last stored result at %d s: %s', async (storedSeconds, line) => {
+  const metric = { job: 'sites', instance: 'shop' }
+  const target = { labels: metric, health: 'up', lastScrape: new Date(1e6).toISOString(), scrapeInterval: '15s' }
+  const resultOf = (query: string) => {
+    if (query.includes('timestamp(probe_success)')) return [{ metric, value: [0, String(storedSeconds)] }]
+    return query.includes('unless on (job, instance) promhive_check_error') ? [{ metric, value: [0, '1'] }] : []
+  }
+  const lines = await statusLines({
+    '/api/v1/targets': { data: { activeTargets: [target] } },
+    '/api/v1/query': (parameters) => ({ data: { result: resultOf(parameters.get('query')) } }),
+  })
+  expect(lines).toContain(line)
+})
+
 it("shows an alert's current summary, not that of the time when it fired", async () => {
   const alert = (instance: string, summary: string) => ({
     labels: { alertname: 'Disk', instance },
