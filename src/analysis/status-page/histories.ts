@@ -1,21 +1,26 @@
 // Gets the daily bars of the services from the reports of availability, and keeps the last ones. A slow or failing
 // report must not delay the present states.
+import type { TargetAvailability } from '../../../protocols/http/availability.ts'
 import { statusPageLimits } from '../../../protocols/http/status-page.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { within, type Clock } from '../../core/ports/clock.ts'
-import type { AvailabilityService } from '../availability/service.ts'
+import type { AvailabilityService, ReportResult } from '../availability/service.ts'
+import { keyOf, type CheckName } from './chosen-checks.ts'
 import type { PublicHistory } from './public-status.ts'
 
-/** The targets of one service, as reports select them. */
-type Group = readonly string[]
+/** The checks of one service. */
+type Group = readonly CheckName[]
 
 const refreshMs = minuteMs
 const waitMsMax = 3_000
 
-const groupKey = (group: Group, timezone: string): string => JSON.stringify([timezone, ...group])
+const groupKey = (group: Group, timezone: string): string => JSON.stringify([timezone, group.map(keyOf)])
+
+const isIn = (group: Group, { name, labels }: TargetAvailability): boolean =>
+  group.some(({ job, instance }) => instance === name && job === (labels['job'] ?? ''))
 
 export class Histories {
   /** Why the last report has failed; null if it has not. */
@@ -34,7 +39,7 @@ export class Histories {
 
   /** One for each group; null where there is none yet. */
   async of(groups: readonly Group[], timezone: string): Promise<(PublicHistory | null)[]> {
-    const request = JSON.stringify([timezone, groups])
+    const request = groups.map((group) => groupKey(group, timezone)).join()
     const atMs = this.#clock.monotonicMs()
     const isDue = request !== this.#last.request || atMs - this.#last.atMs >= refreshMs
     if (isDue && groups.length > 0 && this.#running === null) {
@@ -49,15 +54,30 @@ export class Histories {
     this.#cancellation.cancel()
   }
 
-  async #read(groups: readonly Group[], timezone: string): Promise<void> {
-    try {
-      const { report, groups: figures } = await this.#availability.report(
-        { period: { days: statusPageLimits.shownDays, timezone }, targets: [...new Set(groups.flat())], groups },
+  async #report(groups: readonly Group[], timezone: string): Promise<ReportResult> {
+    const period = { days: statusPageLimits.shownDays, timezone }
+    const request = (names: readonly (readonly string[])[]): Promise<ReportResult> =>
+      this.#availability.report(
+        { period, targets: [...new Set(names.flat())], groups: names },
         { scope: null, cancellation: this.#cancellation },
       )
+
+    const byName = await request(groups.map((group) => group.map(({ instance }) => instance)))
+    const { targets } = byName.report
+    const hasStranger = (group: Group): boolean =>
+      targets.some((target) => !isIn(group, target) && group.some(({ instance }) => target.selectedBy.includes(instance)))
+    if (!groups.some(hasStranger)) return byName
+
+    // A name may select more than the check, such as all exporters of a machine. An id does not
+    return request(groups.map((group) => targets.filter((target) => isIn(group, target)).map(({ id }) => id)))
+  }
+
+  async #read(groups: readonly Group[], timezone: string): Promise<void> {
+    try {
+      const { report, groups: figures } = await this.#report(groups, timezone)
       const historyOf = (group: Group, index: number): PublicHistory => {
         const { total, days } = figures[index]!
-        const targets = report.targets.filter(({ selectedBy }) => selectedBy.some((name) => group.includes(name)))
+        const targets = report.targets.filter((target) => isIn(group, target))
         const dataStarts = targets.flatMap(({ dataStartMs }) => dataStartMs ?? [])
         return {
           startMs: report.period.startMs,

@@ -15,6 +15,7 @@ import { within, type Clock } from '../../core/ports/clock.ts'
 import { covers } from '../availability/maintenance/coverage.ts'
 import type { MaintenanceWindow, MaintenanceWindows } from '../availability/maintenance/window.ts'
 import { availabilityMetrics } from '../availability/series.ts'
+import { isScraped } from '../availability/targets.ts'
 import { keyOf, nameOf, targetOf, type CheckName } from './chosen-checks.ts'
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
@@ -28,8 +29,6 @@ import { checkStatus, outageAlerts, resultsRangeMs, serviceState, type CheckStat
 export type Sources = Readonly<{
   targets: () => TargetLookup
   kindOf: (target: KnownTarget) => ReportedKind
-  /** The entry by which a report selects the target. */
-  reportedName: (name: CheckName) => string
   /** Those of all nodes. */
   ruleGroups: () => Promise<readonly RuleGroupStatus[]>
   samples: (
@@ -74,7 +73,7 @@ export class Observer {
       .list()
       .map(({ id, name, checks }) => ({ id, name, checks: checks.map((check) => this.#resolve(check)) }))
     const targets = services.flatMap(({ checks }) => checks.flatMap(({ live }) => live ?? []))
-    const groups = services.map(({ checks }) => checks.map(({ name }) => this.#sources.reportedName(name)))
+    const groups = services.map(({ checks }) => checks.map(({ name }) => name))
     const [statuses, histories] = await Promise.all([this.#tryToRead(targets), this.#histories.of(groups, timezone)])
 
     const nowMs = Math.floor(this.#clock.nowMs())
@@ -143,8 +142,13 @@ export class Observer {
     const statuses = new Map<string, CheckStatus>()
     for (const target of targets) {
       const key = keyOf(nameOf(target))
-      const alert = alertOf(nameOf(target), target.kind)
-      const series = (seriesByTarget.get(key) ?? []).filter(({ labels }) => metricName(labels) === resultMetric(target))
+      const { probe = [], up = [] } = Object.groupBy(seriesByTarget.get(key) ?? [], ({ labels }) =>
+        metricName(labels) === availabilityMetrics.probe ? 'probe' : 'up',
+      )
+      // A scrape that returns the result of a probe succeeds even if the probe fails
+      const kind = isScraped(target.kind) && probe.length > 0 ? 'probe' : target.kind
+      const series = isScraped(kind) ? up : probe
+      const alert = alertOf(nameOf(target), kind)
       const facts = { target, alert, series, wasDown: this.#downKeys.has(key) }
       statuses.set(key, checkStatus(facts, nowMs))
     }
@@ -153,15 +157,12 @@ export class Observer {
   }
 }
 
-const resultMetric = ({ kind }: LiveTarget): string =>
-  kind === 'machine' || kind === 'exporter' ? availabilityMetrics.up : availabilityMetrics.probe
-
 /** They may select a few more series than the targets have, but need only one read. */
 function resultMatchers(targets: readonly LiveTarget[]): Matcher[] {
   const anyOf = (label: string, valueOf: (target: LiveTarget) => string): Matcher =>
     matcherOfValues(label, [...new Set(targets.map(valueOf))])
   return [
-    anyOf(metricNameLabel, resultMetric),
+    matcherOfValues(metricNameLabel, [availabilityMetrics.probe, availabilityMetrics.up]),
     anyOf('job', (target) => nameOf(target).job),
     anyOf('instance', (target) => nameOf(target).instance),
   ]

@@ -1,5 +1,6 @@
 // Adapts the server's targets, rules and samples to what the status page reads.
 import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import { kindOfCheck } from '../../analysis/availability/targets.ts'
 import type { Sources } from '../../analysis/status-page/observer.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { labelValue } from '../../core/model/labels.ts'
@@ -13,16 +14,14 @@ const samplesMax = 2_000_000
 
 /** The status page treats machines like other exporters. */
 function kindOf({ allLabels, url }: KnownTarget): ReportedKind {
-  if (labelValue(allLabels, checkLabel) === '') return isProbeUrl(url) ? 'probe' : 'exporter'
-  const kind = kindOfAddress(labelValue(allLabels, '__address__')) ?? 'http'
-  return kind === 'http' ? 'site' : kind
+  if (labelValue(allLabels, checkLabel) === '') return isProbeUrl(url) && url.includes('/probe?') ? 'probe' : 'exporter'
+  return kindOfCheck(kindOfAddress(labelValue(allLabels, '__address__')) ?? 'http')
 }
 
 export function sourcesOf({ roles, backend: { rules, series }, maintenance }: StatusPageDependencies): Sources {
   return {
     targets: () => roles().targets,
     kindOf,
-    reportedName: ({ instance }) => instance,
     ruleGroups: () => rules.groups(),
     samples(matchers, startMs, endMs) {
       const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true, partialResponse: true }

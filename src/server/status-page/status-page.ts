@@ -18,12 +18,12 @@ import { PageSettings } from '../../analysis/status-page/settings.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import { randomId } from '../../core/ports/random.ts'
-import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
 import type {
   DestinationChanges,
   PageState,
   StatusPageBackend,
 } from '../../web/api/prometheus/availability/status-page-routes.ts'
+import type { ServerBackend } from '../prometheus/backend.ts'
 import type { Roles } from '../prometheus/roles.ts'
 import type { SharedParts } from '../prometheus/startup/shared-parts.ts'
 import { openDirectory, readDirectory } from './directory.ts'
@@ -32,7 +32,7 @@ import { sourcesOf } from './sources.ts'
 
 export type StatusPageDependencies = SharedParts &
   Readonly<{
-    backend: Pick<ApiBackend, 'rules' | 'series'>
+    backend: Pick<ServerBackend, 'availability' | 'rules' | 'series'>
     roles: () => Pick<Roles, 'targets' | 'knowsTargets' | 'registry'>
     /** Null outside a hive. */
     membership: Membership | null
@@ -69,7 +69,7 @@ export class StatusPage implements StatusPageBackend {
       services: new Services(records.services, ports),
       notes: new Notes(records.updates, ports),
     }
-    this.#histories = new Histories({ report: () => Promise.reject(new Error('this server has no reports')) }, clock)
+    this.#histories = new Histories(deps.backend.availability, clock)
     this.#observer = new Observer(this.#choices, sources, this.#histories, clock)
     this.#publisher = new Publisher({
       observe: () => this.#observer.observe(),
