@@ -36,6 +36,7 @@ export const pagesOfPrometheus: Pages = {
   incident: { title: 'Incident', of: 'incidents', needs: 'samples' },
   notifications: { title: 'Notifications', group: 'Alerting', needs: 'alertmanager' },
   silences: { title: 'Silences', group: 'Alerting', needs: 'alertmanager' },
+  'status-page': { title: 'Status page', group: 'Alerting', needs: 'samples', wholeServer: true },
   rules: { title: 'Rules', group: 'Alerting', needs: 'samples' },
   'rule-group': { title: 'Rule group', of: 'rules', needs: 'samples' },
   draft: { title: 'Backtest', group: 'Alerting', needs: 'samples' },

@@ -65,7 +65,9 @@ export class Histories {
     const byName = await request(groups.map((group) => group.map(({ instance }) => instance)))
     const { targets } = byName.report
     const hasStranger = (group: Group): boolean =>
-      targets.some((target) => !isIn(group, target) && group.some(({ instance }) => target.selectedBy.includes(instance)))
+      targets.some(
+        (target) => !isIn(group, target) && group.some(({ instance }) => target.selectedBy.includes(instance)),
+      )
     if (!groups.some(hasStranger)) return byName
 
     // A name may select more than the check, such as all exporters of a machine. An id does not

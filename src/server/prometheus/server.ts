@@ -35,7 +35,7 @@ import { nodeRouteTester } from '../../core/ports/node/http/route-tester.ts'
 import { LoopWatch } from '../../core/ports/node/loop-watch.ts'
 import { actorSubjects } from '../hive/actor-subjects.ts'
 import type { Admin } from './admin.ts'
-import { apiBackend, type BackendDependencies } from './backend.ts'
+import { apiBackend, type BackendDependencies, type ServerBackend } from './backend.ts'
 import { DeletedSeries } from './deleted-series.ts'
 import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
@@ -201,16 +201,8 @@ export class Server {
       })
     }
 
-    const createBackend = this.#deps.trial?.backend ?? apiBackend
-    const backend = createBackend(this.#backendDependencies())
+    const backend = this.#deps.trial?.backend(this.#backendDependencies()) ?? this.#createBackend()
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
-    if (!this.#settings.isAgent && this.#deps.trial === undefined)
-      this.#statusPage = new LazyStatusPage({
-        ...this.#shared,
-        backend,
-        roles: () => requireOpened(this.#opened).roles,
-        membership: this.#deps.member?.hive.membership ?? null,
-      })
     this.#retentionNotices = new RetentionNotices({
       clock: this.#shared.clock,
       logger,
@@ -233,6 +225,15 @@ export class Server {
         peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix),
       }),
     })
+  }
+
+  /** Also creates the status page, which reads through the backend. */
+  #createBackend(): ServerBackend {
+    const backend = apiBackend(this.#backendDependencies())
+    const roles = (): Roles => requireOpened(this.#opened).roles
+    const membership = this.#deps.member?.hive.membership ?? null
+    if (!this.#settings.isAgent) this.#statusPage = new LazyStatusPage({ ...this.#shared, backend, roles, membership })
+    return backend
   }
 
   /** Waits for the storage, then starts all other parts. */

@@ -8,6 +8,7 @@ import { may } from '../../server/caller.ts'
 import { setsSilences, useFlags } from '../../server/flags.ts'
 import { silenceLink, useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
 import type { LabelSet } from '../../text.ts'
+import { NoteButton } from '../status-page/note-button.tsx'
 import styles from './alert-details.module.css'
 
 type Props = Readonly<{
@@ -35,6 +36,7 @@ export function AlertActions({ labels, annotations, sent, isAcknowledged, change
           Silence
         </LinkButton>
       )}
+      <NoteButton labels={labels} />
       <RunbookButton annotations={annotations} />
     </div>
   )
