@@ -5,12 +5,79 @@ rows:
       - title: Backends down
         kind: stat
         thresholds: { orange: 1, red: 1 }
+        noDataText: no backends
         queries:
           down: sum(haproxy_backend_status{instance="$instance", state="DOWN"})
-  - title: Traffic
+      - title: Servers down
+        description: Servers that fail their health check. Those in maintenance do not count.
+        kind: stat
+        steps: [{ color: green, value: null }, { color: orange, value: 1 }]
+        noDataText: no servers
+        queries:
+          down: sum(haproxy_server_status{instance="$instance", state="DOWN"})
+      - title: Server errors
+        description: The share of responses with a status of 500 or more.
+        kind: stat
+        unit: percentunit
+        thresholds: { orange: 0.01, red: 0.1 }
+        noDataText: no requests
+        queries:
+          errors: >-
+            sum(rate(haproxy_frontend_http_responses_total{instance="$instance", code="5xx"}[$__rate_interval]))
+            / (sum(rate(haproxy_frontend_http_responses_total{instance="$instance"}[$__rate_interval])) > 0)
+      - title: Connections used
+        description: Of the limit that is nearest, which is a frontend's or the process's.
+        kind: stat
+        unit: percentunit
+        thresholds: { orange: 0.7, red: 0.9 }
+        queries:
+          used: >-
+            max(haproxy_frontend_current_sessions{instance="$instance"}
+            / (haproxy_frontend_limit_sessions{instance="$instance"} > 0)
+            or haproxy_process_current_connections{instance="$instance"}
+            / haproxy_process_max_connections{instance="$instance"})
+      - title: Waiting for a server
+        kind: stat
+        steps: [{ color: green, value: null }, { color: orange, value: 1 }]
+        noDataText: no backends
+        queries:
+          queued: sum(haproxy_backend_current_queue{instance="$instance"})
+      - title: Last start or reload
+        kind: stat
+        unit: s
+        queries:
+          age: time() - haproxy_process_start_time_seconds{instance="$instance"}
+  - title: What has changed
     panels:
       - title: Responses
         unit: reqps
         isStacked: true
+        colors: { 2xx: green, 3xx: blue, 4xx: orange, 5xx: red }
+        noDataText: no HTTP frontends
         queries:
-          '{{code}}': sum by (code) (rate(haproxy_frontend_http_responses_total{instance="$instance"}[$__rate_interval]))
+          '{{code}}': >-
+            sum by (code)
+            (rate(haproxy_frontend_http_responses_total{instance="$instance", code=~"[2-5]xx"}[$__rate_interval]))
+      - title: Server errors by backend
+        unit: reqps
+        noDataText: no HTTP backends
+        queries:
+          '{{proxy}}': rate(haproxy_backend_http_responses_total{instance="$instance", code="5xx"}[$__rate_interval])
+      - title: Response time by backend
+        description: The average of the last 1,024 requests.
+        unit: s
+        noDataText: no backends
+        queries:
+          '{{proxy}}': haproxy_backend_response_time_average_seconds{instance="$instance"}
+      - title: Working servers by backend
+        noDataText: no servers
+        queries:
+          '{{proxy}}': sum by (proxy) (haproxy_server_status{instance="$instance", state="UP"})
+      - title: Sessions by backend
+        unit: cps
+        noDataText: no backends
+        queries:
+          '{{proxy}}': rate(haproxy_backend_sessions_total{instance="$instance"}[$__rate_interval])
+      - title: Open connections by frontend
+        queries:
+          '{{proxy}}': haproxy_frontend_current_sessions{instance="$instance"}
