@@ -21,7 +21,7 @@ describe.skipIf(missing !== '')(`real services ${missing}`, { timeout: 30 * minu
   let monitor: Awaited<ReturnType<typeof startMonitor>>
 
   const runContainer = (name: string, options: string, script: string) =>
-    sandbox.run(`docker run --detach --network none --name ${name} ${options} busybox sh -c '${script}'`)
+    sandbox.run(`docker run --detach --name ${name} ${options} busybox sh -c '${script}'`)
   const listedGroups = async () => (await monitor.api('rules')).groups.map(({ name }) => name)
   const notifies = (status: string, alerts: readonly string[], minutes: number) =>
     expect
@@ -33,7 +33,7 @@ describe.skipIf(missing !== '')(`real services ${missing}`, { timeout: 30 * minu
     await startWebServers(sandbox)
     await startMachine(sandbox)
     await startContainers(sandbox)
-    const work = 'while :; do wget -q -O /dev/null http://127.0.0.1:1; dd if=/bin/busybox of=/copy conv=fsync; sleep 9; done'
+    const work = 'while :; do dd if=/bin/busybox of=/copy conv=fsync; sleep 9; done'
     await runContainer('worker', '--restart always --memory 64m --cpus 0.5 --health-cmd true', work)
     await runContainer('retired', '--restart always', 'sleep 9999')
     monitor = await startMonitor(sandbox)

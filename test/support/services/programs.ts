@@ -30,11 +30,11 @@ frontend web
   bind 127.0.0.1:8100
   use_backend api if { path_beg /api }
   use_backend moved if { path_beg /old }
-  default_frontend admin
+  default_backend shop
+frontend admin
   bind 127.0.0.1:8101
   maxconn 20
   default_backend moved
-backend shop
 backend shop
   server nginx 127.0.0.1:8000 check
 backend api
@@ -155,7 +155,7 @@ export async function startContainers(sandbox: Sandbox): Promise<void> {
   await sandbox.start(
     'dockerd',
     'dockerd --config-file docker.json --data-root /run/docker-root --containerd /run/containerd/containerd.sock ' +
-      '--bridge=none --iptables=false --ip-forward=false',
+      '--iptables=false --ip-forward=false',
   )
   await until('Docker runs', () => sandbox.run('docker version'), 90_000, 1_000)
   await sandbox.run('mkdir -p image/bin && cp /bin/busybox image/bin && chroot image /bin/busybox --install /bin')
