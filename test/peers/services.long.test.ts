@@ -49,7 +49,9 @@ describe.skipIf(missing !== '')(`real services ${missing}`, { timeout: 30 * minu
       .poll(listedGroups, { timeout: 2 * minuteMs, interval: 2_000 })
       .toEqual(expect.arrayContaining(['node', ...Object.keys(ports)]))
     expect(await listedGroups()).not.toContain('postgres')
-    expect(await monitor.api('query', { query: 'prometheus_rule_evaluations_total{rule_group=~".*;postgres"} > 0' })).toMatchObject({ result: [] })
+    expect(
+      await monitor.api('query', { query: 'prometheus_rule_evaluations_total{rule_group=~".*;postgres"} > 0' }),
+    ).toMatchObject({ result: [] })
   })
 
   it('fire nothing in 20 minutes of ordinary work', async () => {

@@ -376,6 +376,8 @@ export type ListedDashboard = Readonly<{
   drawn: number
   /** Whether the dashboard is built in. */
   isOwn: boolean
+  /** For the built-in dashboard of a service: a metric that each of its instances has. */
+  serviceMetric?: string
   tenant?: string
   readOnly: string
 }>

@@ -66,7 +66,8 @@ export type OwnDashboard = Readonly<{
   dashboard: Json
   /** The dashboard is listed only if one of these metrics exists, or if this list is empty. */
   needs: readonly string[]
-}>
+}> &
+  Pick<ListedDashboard, 'serviceMetric'>
 
 /** The scrape jobs, each of which has a dashboard that is generated when it is opened. */
 export interface Jobs {
@@ -119,11 +120,11 @@ export class DashboardLibrary {
     this.#sources = sources
     this.#builtIns = builtIns
     this.#clock = clock
-    this.#builtInEntries = builtIns.map(({ dashboard, needs }, index) => ({
-      ...entryOf(builtInDocument(dashboard), { path: '', defaultFolder: 'Promhive', readOnly: builtInReason }),
-      index,
-      needs,
-    }))
+    this.#builtInEntries = builtIns.map(({ dashboard, needs, serviceMetric }, index) => {
+      const location = { path: '', defaultFolder: 'Promhive', readOnly: builtInReason }
+      const { listed, metrics } = entryOf(builtInDocument(dashboard), location)
+      return { listed: { ...listed, ...(serviceMetric !== undefined && { serviceMetric }) }, metrics, index, needs }
+    })
   }
 
   /**

@@ -2,7 +2,8 @@
 import { until } from '../processes.ts'
 import type { Sandbox } from './sandbox.ts'
 
-export const responds = (sandbox: Sandbox, url: string) => until(url, () => sandbox.run(`curl -fsS ${url}`), 90_000, 500)
+export const responds = (sandbox: Sandbox, url: string) =>
+  until(url, () => sandbox.run(`curl -fsS ${url}`), 90_000, 500)
 
 /** nginx has few connections, so that a test can use them up. */
 const nginxConfig = (directory: string) => `daemon off;

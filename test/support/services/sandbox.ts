@@ -18,7 +18,10 @@ function ownControlGroups() {
       const mountPoint = join('/sys/fs/cgroup', folder)
       const options = controllers.startsWith('name=') ? `none,${controllers}` : controllers
       const type = controllers === '' ? 'cgroup2' : `cgroup -o ${options}`
-      return { directory: join(mountPoint, path), mount: `mkdir -p ${mountPoint} && mount -t ${type} none ${mountPoint}` }
+      return {
+        directory: join(mountPoint, path),
+        mount: `mkdir -p ${mountPoint} && mount -t ${type} none ${mountPoint}`,
+      }
     })
 }
 

@@ -36,6 +36,8 @@ const secondsUntilFull = `min(${availableBytes} / (deriv(${availableBytes}[6h]) 
 
 const daySeconds = 86_400
 const tall = { height: 5 }
+/** For a number of faults, of which the machine may not report any. */
+const faults = { height: 3, thresholds: { orange: 1, red: 1 }, noDataText: 'not reported' }
 
 export const machine = dashboard({
   uid: machineDashboardUid,
@@ -132,6 +134,30 @@ export const machine = dashboard({
           closing: `node_sockstat_TCP_tw{${onMachine}}`,
         }),
         graph('Open files', 'short', { open: `node_filefd_allocated{${onMachine}}` }),
+      ],
+    },
+    {
+      title: 'System',
+      panels: [
+        stat('Failed units', { failed: `sum(node_systemd_unit_state{${onMachine}, state="failed"})` }, faults),
+        stat(
+          'Missing RAID disks',
+          {
+            missing: `sum(node_md_disks_required{${onMachine}} - ignoring (state) node_md_disks{${onMachine}, state="active"})`,
+          },
+          { ...faults, noDataText: 'no RAID' },
+        ),
+        stat('Kills for memory', { kills: `round(increase(node_vmstat_oom_kill{${onMachine}}[$__range]))` }, faults),
+        stat(
+          'Read-only file systems',
+          { count: `sum(node_filesystem_readonly{${fileSystems}})` },
+          { width: 6, height: 3 },
+        ),
+        stat(
+          'Clock',
+          { state: `node_timex_sync_status{${onMachine}}` },
+          { width: 6, height: 3, noDataText: 'not reported', valueTexts: { 0: 'not synchronized', 1: 'synchronized' } },
+        ),
       ],
     },
   ],

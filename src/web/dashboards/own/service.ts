@@ -20,6 +20,7 @@ export function serviceDashboard(
 ): OwnDashboard {
   return {
     needs: [metric],
+    serviceMetric: metric,
     dashboard: dashboard({
       uid,
       title,

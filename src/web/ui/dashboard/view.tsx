@@ -27,7 +27,7 @@ import styles from './dashboard-view.module.css'
 import { useDisplayMode, type DisplayMode } from './display-mode.ts'
 import { Panels, type ToolsOf } from './grid.tsx'
 import { followed, type Followed } from './links.ts'
-import { MachineAction } from './machine-action.tsx'
+import { MachineAction, MachineLinks } from './machine-action.tsx'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
 import { sharedLink } from './share.ts'
@@ -210,6 +210,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             (held) => Control && <Control key={held.variable.name} held={held} choose={chooserFor(held)} />,
           )}
           <div class={styles.options}>
+            <MachineLinks uid={dashboard.uid} variables={variables?.held ?? []} time={time} />
             {variables !== null && <Links dashboard={dashboard} scope={variables.scope} time={time} />}
             {annotations.map((annotation) => (
               <MarksControl

@@ -1,5 +1,7 @@
 // The matcher that covers one machine: its exporters on all ports, and the checks of its host.
+import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex, type Matcher } from '../../alerts/matchers.ts'
+import { callApi } from '../../server/api.ts'
 import type { LabelSet } from '../../text.ts'
 
 export type KnownTarget = Readonly<{ scrapeUrl: string; labels: LabelSet }>
@@ -63,3 +65,9 @@ export async function matcherOfMachine(
     .filter((name) => !hosts.has(writtenHostOf(name)))
   return machineMatcher([...hosts], [...new Set(names)])
 }
+
+export const loadMachineMatcher = (instance: string, signal: AbortSignal): Promise<Matcher> =>
+  matcherOfMachine(instance, async (search) => {
+    const { data } = await callApi<TargetsOverview>('api/v1/targets/overview', { search }, signal)
+    return data.pools.flatMap(({ targets }) => targets)
+  })

@@ -1,14 +1,12 @@
 // The button on a machine's dashboard that opens the form for a silence of all its ports and checks.
 import { BellOff } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
-import { readMatchers, type Matcher } from '../../alerts/matchers.ts'
+import { readMatchers } from '../../alerts/matchers.ts'
 import { matchersOf } from '../../dashboard/variables/filters.ts'
 import { Button } from '../../design/button.tsx'
 import { useLaterIf } from '../../navigation/later.ts'
-import { callApi } from '../../server/api.ts'
 import { useLoad } from '../../server/load.ts'
-import { matcherOfMachine } from './machine-matchers.ts'
+import { loadMachineMatcher } from './machine-matchers.ts'
 
 const text = 'Silence this machine'
 
@@ -18,7 +16,7 @@ type Props = Readonly<{ instance: string; filters: readonly string[] }>
 export function MachineSilenceButton({ instance, filters }: Props) {
   const [isOpen, setOpen] = useState(false)
   const Dialog = useLaterIf(isOpen, async () => (await import('./silence-dialog.tsx')).SilenceDialog)
-  const matcher = useLoad(isOpen ? instance : null, (signal) => loadMatcher(instance, signal)).answer
+  const matcher = useLoad(isOpen ? instance : null, (signal) => loadMachineMatcher(instance, signal)).answer
   return (
     <>
       <Button icon={BellOff} label={text} onClick={() => setOpen(true)}>
@@ -30,9 +28,3 @@ export function MachineSilenceButton({ instance, filters }: Props) {
     </>
   )
 }
-
-const loadMatcher = (instance: string, signal: AbortSignal): Promise<Matcher> =>
-  matcherOfMachine(instance, async (search) => {
-    const { data } = await callApi<TargetsOverview>('api/v1/targets/overview', { search }, signal)
-    return data.pools.flatMap(({ targets }) => targets)
-  })
