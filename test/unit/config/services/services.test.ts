@@ -44,7 +44,11 @@ it.each(services())('$name says how its exporter is recognized', (service) => {
 })
 
 describe.each(servicesWith('rules.yml'))('the alerts of $name', ({ name }) => {
-  const tests = parse(readFileSync(new URL(`${name}.yml`, import.meta.url), 'utf8'))
+  // All values stay texts, because YAML would take the series 0x10 for the number 16
+  const tests = parse(readFileSync(new URL(`${name}.yml`, import.meta.url), 'utf8'), {
+    schema: 'failsafe',
+    merge: true,
+  })
 
   it('have no key that would be ignored, and each fires in a test', () => {
     const cases = tests.tests.flatMap(({ alert_rule_test: checks = [] }) => checks)
@@ -88,8 +92,8 @@ it.each(servicesWith('dashboard.yml'))('the dashboard of $name has valid queries
   expect(panels.flatMap((panel) => otherKeys(panel, panelKeys))).toEqual([])
   for (const query of panels.flatMap(({ queries }) => Object.values(queries))) {
     expect(query).toContain('instance="$instance"')
-    expect(parseExpr(query.replaceAll(/\$__(rate_interval|interval|range)/g, '5m'), stableFeatures).problems).toEqual(
-      [],
-    )
+    expect(
+      parseExpr(query.replaceAll(/\$__(rate_interval|interval|range_s|range)/g, '5m'), stableFeatures).problems,
+    ).toEqual([])
   }
 })
