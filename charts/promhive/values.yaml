@@ -57,6 +57,9 @@ server:
   # Keeps some series for less than `retention`: the content of --storage.retention.file, such as
   # { rules: [{ match: '{__name__=~"slo:.*"}', time: 2y }, { time: 30d }] }
   retentionRules: {}
+  # Keeps `up` and the results of checks for 400 days, for reports of availability. To end that, set this to false, and
+  # run `promhive keep-availability --off`.
+  keepAvailability: true
   # URL under which users reach the server.
   baseURL: ''
   # More flags of `promhive serve`: `web.enable-admin-api`, or `name: value` under extraArgs. They replace flags of the chart with the same name.

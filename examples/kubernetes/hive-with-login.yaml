@@ -4537,6 +4537,7 @@ spec:
             - --storage.tsdb.path=/data
             - --storage.tsdb.retention.time=15d
             - --config.fallback-path=/data/last-valid-config
+            - --storage.keep-availability
             - --web.enable-silences
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring

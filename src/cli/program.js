@@ -82,6 +82,7 @@ Monitor your machines:
   report        say how available each target was, as a table, CSV or JSON
   dismiss       say that what a blind spot misses is gone on purpose
   status-page   set up a public status page, and post notes on it
+  maintenance   list and mark the times in which downtime counts as maintenance
   user          add, list, change and remove the people who may log in
   check         check the files of the configuration
   export        write the dashboards and rules that were saved in the browser to files
@@ -101,7 +102,8 @@ Run a hive of several machines:
   join          make this machine a node of a hive, after \`promhive cluster invite\` on a member
   cluster       show the state of a hive and move work between its nodes
 
-promhive <command> --help describes a command. Others are completion, for shells, and sim and chaos, for tests.
+promhive <command> --help describes a command. Others are keep-availability, for a year of reports,
+completion, for shells, and sim and chaos, for tests.
 `
 
 /** @param {string} name */
@@ -122,6 +124,8 @@ async function run() {
   if (command === 'user') return (await load('tool')).user(args)
   if (command === 'backup' || command === 'restore') return (await load('tool')).backup(command, args)
   if (command === 'export') return (await load('tool')).exportSaved(args)
+  if (command === 'maintenance') return (await load('tool')).maintenance(args)
+  if (command === 'keep-availability') return (await load('tool')).keepAvailability(args)
   if (command === 'join') return (await load('tool')).join(args)
   if (command === 'migrate') return (await load('tool')).migrate(args)
   if (command === 'completion') return (await load('tool')).completion(args, load)

@@ -10,6 +10,8 @@ import { completionCommand } from '../../src/cli/completion/command.ts'
 import { exportCommand } from '../../src/cli/export/command.ts'
 import { initCommand } from '../../src/cli/init/command.ts'
 import { joinCommand } from '../../src/cli/join/commands.ts'
+import { keepAvailabilityCommand } from '../../src/cli/keep-availability/command.ts'
+import { maintenanceCommand } from '../../src/cli/maintenance/command.ts'
 import { migrateCommand } from '../../src/cli/migrate/command.ts'
 import { startDescription } from '../../src/cli/serve/start.ts'
 import { commandLine as simCommand } from '../../src/cli/sim/main.ts'
@@ -41,8 +43,10 @@ export function toolEntries(): Readonly<{ single: readonly Entry[]; families: re
     list: listCommand(io),
     rules: rulesCommand(io),
     user: userCommand(io),
+    maintenance: maintenanceCommand(io),
     status: statusCommand(io),
     dismiss: dismissCommand(io),
+    'keep-availability': keepAvailabilityCommand(io),
     check: checkCommand(io, () => {}),
     export: exportCommand(io, ended),
     backup: backupCommand(io, ended),

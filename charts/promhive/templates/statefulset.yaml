@@ -11,6 +11,9 @@
 {{- with .retentionSize }}
 {{- $flags = append $flags (print "storage.tsdb.retention.size=" .) }}
 {{- end }}
+{{- if and .keepAvailability (include "promhive.imageIsAtLeast" (list $ "0.12")) }}
+{{- $flags = append $flags "storage.keep-availability" }}
+{{- end }}
 {{- if .retentionRules }}
 {{- include "promhive.checkRetentionRules" $ }}
 {{- $flags = append $flags "storage.retention.file=/etc/promhive/retention.yml" }}

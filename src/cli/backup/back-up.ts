@@ -41,16 +41,20 @@ export async function backUpInstallation(destination: string, flags: BackupFlags
 
 /** Null unless this user owns an installation whose server listens on its socket. */
 export async function backUpIfRunning(destination: string, io: ToolIo): Promise<ExitCode | null> {
-  let source: Source
-  let socket: string | null
+  const own = await findOwnSocket(io)
+  return own === null ? null : save(destination, own.source, fromSocket(destination, own.socket, io), io)
+}
+
+/** Null in the same cases. */
+export async function findOwnSocket(io: ToolIo): Promise<Readonly<{ source: Source; socket: string }> | null> {
   try {
-    source = findSource({}, io)
-    socket = await findSocket(source)
+    const source = findSource({}, io)
+    const socket = await findSocket(source)
+    return socket === null ? null : { source, socket }
   } catch (thrown) {
     if (thrown instanceof PromhiveError) return null
     throw thrown
   }
-  return socket === null ? null : save(destination, source, fromSocket(destination, socket, io), io)
 }
 
 function findSource(flags: BackupFlags, io: ToolIo): Source {

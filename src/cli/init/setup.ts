@@ -76,6 +76,7 @@ export function serveFlags(
     ],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
     ['--alertmanager.silences.send-resolved', retryFlag],
+    ['--storage.keep-availability'],
   ]
 
   if (hasPassword)

@@ -67,6 +67,20 @@ export class ApiClient {
     return decodeResponse(isPostRefused ? await sendGet() : response)
   }
 
+  /** Like `request`, with a body of JSON. */
+  async postJson(path: string, body: unknown): Promise<ApiResponse> {
+    const response = await this.#client.request({
+      ...this.#route,
+      method: 'POST',
+      url: `${this.#baseUrl}${path}`,
+      headers: { ...this.#headers, 'Content-Type': 'application/json' },
+      body: utf8Bytes(JSON.stringify(body)),
+      timeoutMs: defaultTimeoutMs,
+      bodyBytesMax: 0,
+    })
+    return decodeResponse(response)
+  }
+
   /** Like `request`, for an action that responds without content. */
   async post(path: string, parameters: readonly [string, string][]): Promise<void> {
     const response = await this.#client.request({

@@ -59,6 +59,16 @@ export async function exportSaved(argv: readonly string[]): Promise<number> {
   return run((await import('../export/command.ts')).exportCommand, argv)
 }
 
+/** Runs a command line of `promhive maintenance`. */
+export async function maintenance(argv: readonly string[]): Promise<number> {
+  return run((await import('../maintenance/command.ts')).maintenanceCommand, argv)
+}
+
+/** Runs a command line of `promhive keep-availability`. */
+export async function keepAvailability(argv: readonly string[]): Promise<number> {
+  return run((await import('../keep-availability/command.ts')).keepAvailabilityCommand, argv)
+}
+
 /** Runs a command line of `promhive backup` or `promhive restore`. */
 export async function backup(name: 'backup' | 'restore', argv: readonly string[]): Promise<number> {
   return run((await import('../backup/command.ts'))[`${name}Command`], argv)
@@ -88,6 +98,8 @@ export async function completion(
   const { backupCommand, restoreCommand } = await import('../backup/command.ts')
   const { exportCommand } = await import('../export/command.ts')
   const { reportCommand } = await import('../report/command.ts')
+  const { maintenanceCommand } = await import('../maintenance/command.ts')
+  const { keepAvailabilityCommand } = await import('../keep-availability/command.ts')
   const { notifyCommand } = await import('../notify/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   const { statusPageCommand } = await import('../status-page/command.ts')
@@ -105,6 +117,8 @@ export async function completion(
         report: reportCommand(io),
         dismiss: dismissCommand(io),
         'status-page': statusPageCommand(io, setExitCode),
+        maintenance: maintenanceCommand(io),
+        'keep-availability': keepAvailabilityCommand(io),
         check: checkCommand(io, setExitCode),
         export: exportCommand(io, setExitCode),
         backup: backupCommand(io, setExitCode),
