@@ -73,7 +73,7 @@ export type ObjectiveSource = Readonly<{
   file: string
   group: string
   saved: SavedGroupAddress | null
-  /** Whether the group has other objectives or rules. */
+  /** Whether the group has anything else: other objectives, rules or settings. */
   sharesGroup: boolean
 }>
 
@@ -132,14 +132,22 @@ export function parseObjectivePercent(text: string): Result<number> {
   return success(percent)
 }
 
+/** A check's time up and down, or the requests that have succeeded and failed. */
+type Amounts = Readonly<{ good: number; bad: number }>
+
+/** The share of good requests in percent, rounded down like a figure of availability; null without requests. */
+export function successPercent({ good, bad }: Amounts): number | null {
+  if (good + bad === 0) return null
+  const scale = 10 ** decimalsMax
+  return (100 * scale - Math.ceil(withoutNoise((100 * scale * bad) / (good + bad)))) / scale
+}
+
 /**
  * The share of the error budget that is left, rounded down to a tenth of a percent. It is 1 only without any failure,
  * negative exactly if the objective is missed, and null if both amounts are 0.
- * @param amounts a check's time up and down, or the requests that have succeeded and failed. Unknown time and
- *   maintenance are in neither, so they neither spend the budget nor add to it.
+ * A check's unknown time and maintenance are in neither, so they neither spend the budget nor add to it.
  */
-export function remainingBudget(percent: number, amounts: Readonly<{ good: number; bad: number }>): number | null {
-  const { good, bad } = amounts
+export function remainingBudget(percent: number, { good, bad }: Amounts): number | null {
   if (good + bad === 0) return null
   const spentPerMille = withoutNoise((1000 * bad) / ((good + bad) * budgetOfPercent(percent)))
   return (1000 - Math.ceil(spentPerMille)) / 1000

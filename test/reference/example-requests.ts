@@ -144,6 +144,7 @@ async function incidents(ask: Ask): Promise<void> {
 async function availability(ask: Ask): Promise<void> {
   const { data } = await ask('GET /api/promhive/availability', { days: '1', timezone: 'Europe/Berlin' })
   await ask('GET /api/promhive/availability/outages', { target: data.targets[0].id, days: '1' })
+  await ask('GET /api/promhive/objectives', { days: '1' })
 }
 
 async function blindSpots(ask: Ask, url: string, alertmanagerUrl: string): Promise<void> {

@@ -36,6 +36,7 @@ import { changedTargets } from '../targets/changed-targets.ts'
 import type { TargetEditingDependencies } from '../targets/api-editor.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
 import { availabilityBackend, type AvailabilityDependencies } from '../availability/backend.ts'
+import { objectivesBackend } from '../availability/objectives.ts'
 import { maintenanceBackend, type MaintenanceDependencies } from '../maintenance/backend.ts'
 import type { AvailabilityRetention } from '../storage/availability-retention.ts'
 import { withExtension } from '../../core/model/retention/extension.ts'
@@ -133,6 +134,7 @@ export function apiBackend(deps: BackendDependencies): ServerBackend {
     diagnose: (request, signal) => diagnoseQuery(deps, request, signal),
     incidents,
     availability: availabilityBackend(deps, { series, incidents }),
+    objectives: objectivesBackend(deps),
     maintenance: maintenanceBackend(deps, series),
     keptAvailability: deps.keptAvailability,
     statusPage: deps.statusPage,

@@ -31,6 +31,7 @@ import type { AnnotationsBackend } from './annotations/routes.ts'
 import type { CronBackend } from './writes/cron-route.ts'
 import type { BlindSpotsBackend } from './rules/blind-spot-routes.ts'
 import type { MaintenanceBackend } from './availability/maintenance-routes.ts'
+import type { ObjectivesBackend } from './availability/objective-routes.ts'
 import type { AvailabilityBackend } from './availability/report-routes.ts'
 import type { KeptAvailabilityBackend } from './availability/retention-routes.ts'
 import type { StatusPageBackend } from './availability/status-page-routes.ts'
@@ -63,6 +64,8 @@ export interface ApiBackend {
   /** The record of alerts, each from pending to resolved. */
   readonly incidents: IncidentsBackend
   readonly availability: AvailabilityBackend
+  /** The objectives for requests, with their budgets. */
+  readonly objectives: ObjectivesBackend
   /** The times in which downtime counts as maintenance. */
   readonly maintenance: MaintenanceBackend
   /** Whether the series of availability are kept for 400 days. */

@@ -28,6 +28,7 @@ import { statusPageRoutes } from './availability/status-page-routes.ts'
 import { blindSpotRoutes } from './rules/blind-spot-routes.ts'
 import { incidentRoutes } from './rules/incident-routes.ts'
 import { maintenanceRoutes } from './availability/maintenance-routes.ts'
+import { objectivesRoute } from './availability/objective-routes.ts'
 import { availabilityRoutes } from './availability/report-routes.ts'
 import { keptAvailabilityRoutes } from './availability/retention-routes.ts'
 import { manageRoutes } from './manage-routes.ts'
@@ -270,6 +271,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
     ...availabilityRoutes(edge.backend),
+    objectivesRoute(edge),
     ...maintenanceRoutes(edge.backend, edge.options),
     ...keptAvailabilityRoutes(edge.backend, edge.options),
     removedTargetsRoute(edge.backend.targets),

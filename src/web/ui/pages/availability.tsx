@@ -23,6 +23,7 @@ import { matches } from '../text.ts'
 import { Legend } from './availability/daily-bars.tsx'
 import { PeriodChoice, periodTitle, usePeriod, type Period } from './availability/period.tsx'
 import { HistoryNotices, Totals } from './availability/report-summary.tsx'
+import { RequestObjectives } from './availability/request-objectives.tsx'
 import { TargetTable } from './availability/target-table.tsx'
 
 const sections: readonly Readonly<{ title: string; kinds: readonly ReportedKind[] }>[] = [
@@ -92,6 +93,7 @@ export default function AvailabilityPage() {
           )
         )
       })}
+      <RequestObjectives {...{ period, team, search }} />
       {shown.length > 0 && (
         <>
           <Legend />

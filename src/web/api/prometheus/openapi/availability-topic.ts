@@ -1,5 +1,6 @@
 // Describes the paths for reports of availability.
 import { availabilityPath, outagesPath } from '../../../../../protocols/http/availability.ts'
+import { objectivesPath } from '../../../../../protocols/http/objectives.ts'
 import { integer, listOf, text } from '../openapi-schemas.ts'
 import { data, optional, required, typeNamed, type ApiTopic } from './own-operation.ts'
 
@@ -41,6 +42,18 @@ export const availability: ApiTopic = {
       description: 'The newest 1,000, with their causes and incidents.',
       parameters: [required('target', targetText), ...periodParameters],
       response: data(typeNamed('OutageList')),
+    },
+    {
+      methods: ['GET'],
+      path: objectivesPath,
+      right: 'read',
+      summary: 'List the objectives for requests',
+      description: 'Gives the share of requests that have succeeded, and the remaining error budget.',
+      parameters: [
+        ...periodParameters,
+        optional('team', 'Only the objectives of this team; empty for those without one.', listOf(text)),
+      ],
+      response: data(typeNamed('ObjectiveList')),
     },
   ],
 }

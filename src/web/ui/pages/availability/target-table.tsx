@@ -120,7 +120,7 @@ function LongestOutage({ target: { longestOutage, outageCount } }: Readonly<{ ta
 /** Below this share, the bar of a budget warns. */
 const lowBudget = 0.25
 
-function Budget({ percent, remainingBudget }: TargetObjective) {
+export function Budget({ percent, remainingBudget }: Pick<TargetObjective, 'percent' | 'remainingBudget'>) {
   const left = remainingBudget ?? 0
   const text = printBudget(remainingBudget)
   return (

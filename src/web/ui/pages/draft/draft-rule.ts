@@ -120,7 +120,7 @@ const specialCharacters = /[\p{Cc}\u2028\u2029\ufeff\ufffe\uffff]/gu
 const unicodeEscape = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
 
 /** A YAML scalar, without quotes where no version of YAML would read anything but this text. */
-function yamlScalar(text: string): string {
+export function yamlScalar(text: string): string {
   const isPlain = simpleText.test(text) && !yamlSyntax.test(text) && !yamlNonString.test(text)
   if (isPlain || durationPattern.test(text)) return text
   if (text.search(specialCharacters) < 0) return `'${text.replaceAll("'", "''")}'`

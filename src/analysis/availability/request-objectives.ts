@@ -1,0 +1,139 @@
+// Says how the objectives for requests have done in a period, from the series that their rules record. Objectives that
+// have been removed are known only by these series.
+import type { ReportPeriod } from '../../../protocols/http/availability.ts'
+import {
+  objectiveLabel,
+  objectiveMetrics,
+  objectiveWindowMs,
+  percentOfRatio,
+  remainingBudget,
+  successPercent,
+  type ObjectiveSource,
+  type RequestObjective,
+} from '../../../protocols/http/objectives.ts'
+import { dayMs, minuteMs } from '../../core/base/time/units.ts'
+import { compareText, labelsKey, labelsToObject, labelValue, type Labels } from '../../core/model/labels.ts'
+import { teamLabel } from '../../core/model/targets/setting-labels.ts'
+
+/** An objective whose rules run now. `labels` are those of its series. */
+export type RunningObjective = Readonly<{ labels: Labels; percent: number; source: ObjectiveSource | null }>
+
+type Vector = Readonly<{ labels: readonly Labels[]; values: ArrayLike<number> }>
+
+export type ObjectiveDependencies = Readonly<{
+  running: readonly RunningObjective[]
+  /** An instant query at the period's end. */
+  query: (expr: string) => Promise<Vector>
+  /** '' if there are no tenants. */
+  tenantLabel: string
+  nowMs: number
+}>
+
+type Requests = Readonly<{ good: number; bad: number }>
+const noRequests: Requests = { good: 0, bad: 0 }
+
+/** What the series of an objective say. `labels` and `percent` are the newest. */
+type Recorded = Readonly<{ labels: Labels; percent: number; startMs: number }>
+
+/** Longer periods are read in coarser steps, which still miss nothing, because each rate is over five minutes. */
+const stepMsFor = (rangeMs: number): number => (rangeMs <= 32 * dayMs ? minuteMs : 5 * minuteMs)
+
+/** Equal steps weigh the samples by time, even if the group's interval has changed. */
+const inSteps = (expr: string, rangeMs: number): string => `${expr}[${rangeMs}ms:${stepMsFor(rangeMs)}ms]`
+
+export async function listRequestObjectives(
+  period: ReportPeriod,
+  deps: ObjectiveDependencies,
+): Promise<RequestObjective[]> {
+  const reader = new ObjectiveReader(deps)
+  const periodMs = Math.max(1, period.endMs - period.startMs)
+  const running = new Map(deps.running.map((objective) => [reader.keyOf(objective.labels), objective]))
+  const recorded = await reader.recorded(periodMs)
+  if (running.size + recorded.size === 0) return []
+
+  const inPeriod = await reader.requests(periodMs)
+  const inWindow = await reader.requests(objectiveWindowMs)
+  const objectives = Array.from(new Set([...running.keys(), ...recorded.keys()]), (key): RequestObjective => {
+    const [now, then] = [running.get(key), recorded.get(key)]
+    // A change shows at once, before the next evaluation records it
+    const { labels, percent } = (period.endMs >= deps.nowMs ? (now ?? then) : (then ?? now))!
+    const figure = successPercent(inPeriod.get(key) ?? noRequests)
+    return {
+      name: labelValue(labels, objectiveLabel),
+      team: labelValue(labels, teamLabel),
+      labels: labelsToObject(labels),
+      percent,
+      successPercent: figure,
+      isMet: figure === null ? null : figure >= percent,
+      remainingBudget: remainingBudget(percent, inWindow.get(key) ?? noRequests),
+      dataStartMs: then === undefined ? null : dataStartOf(then, period),
+      isRemoved: now === undefined,
+      source: now?.source ?? null,
+    }
+  })
+  return objectives.sort((a, b) => compareText(a.name, b.name))
+}
+
+/** Samples within the period's first step count as its start. */
+function dataStartOf(recorded: Recorded, { startMs, endMs }: ReportPeriod): number {
+  return recorded.startMs > startMs + stepMsFor(endMs - startMs) ? recorded.startMs : startMs
+}
+
+class ObjectiveReader {
+  readonly #deps: ObjectiveDependencies
+
+  constructor(deps: ObjectiveDependencies) {
+    this.#deps = deps
+  }
+
+  /** An objective keeps its history when any other label changes, such as its team. */
+  keyOf(labels: Labels): string {
+    return labelsKey([labelValue(labels, objectiveLabel), labelValue(labels, this.#deps.tenantLabel)])
+  }
+
+  /** By key, the objectives that have samples in the range. */
+  async recorded(rangeMs: number): Promise<Map<string, Recorded>> {
+    const metric = objectiveMetrics.ofRequests
+    const times = inSteps(`timestamp(${metric})`, rangeMs)
+    const lastTimes = await this.#read(`max_over_time(${times})`)
+    if (lastTimes.length === 0) return new Map()
+    const firstTimes = new Map((await this.#read(`min_over_time(${times})`)).map((s) => [labelsKey(s.labels), s.value]))
+    // The addition drops the metric's name
+    const ratios = await this.#read(`last_over_time(${inSteps(metric, rangeMs)}) + 0`)
+    const ratioOf = new Map(ratios.map(({ labels, value }) => [labelsKey(labels), value]))
+
+    const recorded = new Map<string, Recorded>()
+    for (const { key, labels } of lastTimes.sort((a, b) => a.value - b.value)) {
+      const [firstTime, ratio] = [firstTimes.get(labelsKey(labels)), ratioOf.get(labelsKey(labels))]
+      // The series may have been deleted between the queries
+      if (firstTime === undefined || ratio === undefined) continue
+      const startMs = Math.min(Math.round(firstTime * 1000), recorded.get(key)?.startMs ?? Infinity)
+      recorded.set(key, { labels, percent: percentOfRatio(ratio), startMs })
+    }
+    return recorded
+  }
+
+  /** By key. The amounts are sums of rates, so only their ratio means something. */
+  async requests(rangeMs: number): Promise<Map<string, Requests>> {
+    const sumsOf = async (metric: string): Promise<Map<string, number>> => {
+      // One rate that is not a number would spoil the sum of a month
+      const series = await this.#read(`sum_over_time(${inSteps(`(${metric} >= 0 < Inf)`, rangeMs)})`)
+      const sums = new Map<string, number>()
+      for (const { key, value } of series) sums.set(key, (sums.get(key) ?? 0) + value)
+      return sums
+    }
+    const failed = await sumsOf(objectiveMetrics.failedRate)
+    const totals = await sumsOf(objectiveMetrics.totalRate)
+    return new Map(
+      Array.from(totals, ([key, total]) => {
+        const bad = Math.min(total, failed.get(key) ?? 0)
+        return [key, { good: total - bad, bad }]
+      }),
+    )
+  }
+
+  async #read(expr: string): Promise<Readonly<{ key: string; labels: Labels; value: number }>[]> {
+    const { labels: allLabels, values } = await this.#deps.query(expr)
+    return allLabels.map((labels, i) => ({ key: this.keyOf(labels), labels, value: values[i]! }))
+  }
+}
