@@ -18,47 +18,69 @@ groups:
           runbook: runbook-databases#connections-are-nearly-used-up
 
       # With the default collectors, a replica that has lost its primary looks like the replica of an idle one. So this
-      # rule counts each primary's replicas:
-      #
-      # 1. The primary has fewer than it had within a day. Backups, the first copy of a subscription, and a connection
-      #    that lingers beside its successor are left out of that maximum.
-      # 2. No replica of the job has stopped responding, because that one is retired or has its own alert.
-      # 3. After that day, the alert continues while more replicas respond than are connected.
+      # rule counts each primary's replicas. Its value is the number of seconds to wait before it fires.
       - alert: PostgresReplicationBroken
         expr: |
-          (
-            max_over_time(
-              count without (server, application_name, client_addr, pid, slot_name, state) (
-                pg_stat_replication_pg_current_wal_lsn_bytes{application_name!~"pg_basebackup|pg_[0-9]+_sync_.*"}
-                and pg_stat_replication_pg_current_wal_lsn_bytes{state="streaming"} offset 2m
-              )[1d:1m]
+          300 + (
+            (
+              # The most replicas within a day, without backups, first copies of subscriptions, and a connection that
+              # lingers beside its successor
+              max_over_time(
+                count without (server, application_name, client_addr, pid, slot_name, state) (
+                  pg_stat_replication_pg_current_wal_lsn_bytes{application_name!~"pg_basebackup|pg_[0-9]+_sync_.*"}
+                  and pg_stat_replication_pg_current_wal_lsn_bytes{state="streaming"} offset 2m
+                )[1d:1m]
+              )
+              # Less those that are connected
+              - (
+                count without (server, application_name, client_addr, pid, slot_name, state) (
+                  pg_stat_replication_pg_current_wal_lsn_bytes
+                )
+                or 0 * pg_up
+              )
+              # Less those of the job that no longer respond, which are retired or have their own alert
+              - ignoring (instance, machine) group_left () (
+                max_over_time(sum without (instance, machine, server) (pg_settings_in_hot_standby)[25h:1m])
+                - sum without (instance, machine, server) (pg_settings_in_hot_standby)
+              )
+              > 0
+              and max without (server) (pg_settings_in_hot_standby) == 0
+              # After that day, the alert continues while more replicas respond than are connected
+              or max without (server) (pg_settings_in_hot_standby) == 0
+              and on (job, instance) ALERTS{alertname="PostgresReplicationBroken", alertstate="firing"}
+              and on (job) sum by (job) (pg_settings_in_hot_standby) > (
+                count by (job) (pg_stat_replication_pg_current_wal_lsn_bytes) or 0 * group by (job) (pg_up)
+              )
             )
-            - (
-              count without (server, application_name, client_addr, pid, slot_name, state) (
-                pg_stat_replication_pg_current_wal_lsn_bytes
+            # After any interruption, a delayed replica connects again only once it has replayed what it has. So if the
+            # missing replicas may be those that used to lag, the job's longest delay is added to the wait
+            <= bool (
+              max_over_time(
+                count without (server, application_name, client_addr, pid, slot_name, state) (
+                  pg_stat_replication_pg_wal_lsn_diff > delta(pg_stat_replication_pg_current_wal_lsn_bytes[2m])
+                )[1d:1m]
+              )
+              - (
+                count without (server, application_name, client_addr, pid, slot_name, state) (
+                  pg_stat_replication_pg_wal_lsn_diff > delta(pg_stat_replication_pg_current_wal_lsn_bytes[2m])
+                )
+                or 0 * pg_up
               )
               or 0 * pg_up
             )
-            and max without (server) (pg_settings_in_hot_standby) == 0
           )
-          > ignoring (instance, machine) group_left ()
-          (
-            max_over_time(sum without (instance, machine, server) (pg_settings_in_hot_standby)[25h:1m])
-            - sum without (instance, machine, server) (pg_settings_in_hot_standby)
-          )
-          or (
-            max without (server) (pg_settings_in_hot_standby) == 0
-            and on (job, instance) ALERTS{alertname="PostgresReplicationBroken", alertstate="firing"}
-            and on (job) sum by (job) (pg_settings_in_hot_standby) > (
-              count by (job) (pg_stat_replication_pg_current_wal_lsn_bytes) or 0 * group by (job) (pg_up)
-            )
-          )
+          * ignoring (instance, machine) group_left ()
+          max without (instance, machine, server) (pg_settings_recovery_min_apply_delay_seconds)
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: 'A replica is no longer connected to PostgreSQL at {{ $labels.instance }}'
           runbook: runbook-databases#replication-is-broken
+          promhive_for: '{{ printf "%.0f" $value }}s'
+          promhive_graph: >-
+            count without (server, application_name, client_addr, pid, slot_name, state)
+            (pg_stat_replication_pg_current_wal_lsn_bytes) or 0 * pg_up
 
       # The lag is the age of the last replayed transaction. For a delayed replica of a quiet primary, that exceeds the
       # delay by any amount, so delayed replicas are left out.

@@ -97,3 +97,4 @@ groups:
         annotations:
           summary: 'Redis at {{ $labels.instance }} has lost the connection to its primary'
           runbook: runbook-databases#replication-is-broken
+          promhive_graph: redis_master_link_up == 0

@@ -58,6 +58,16 @@ function wraparoundFlags(server: Postgres): string[] {
   return [`--extend.query-path=${server.write('queries.yml', queries!)}`]
 }
 
+async function wrongLogin([primary, replica]: readonly [Postgres, Postgres]): Promise<Repair> {
+  const logInAs = async (user: string): Promise<void> => {
+    await replica.send(`ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port=${primary.port} user=${user}'`)
+    await replica.send('SELECT pg_reload_conf()')
+  }
+  primary.keepWorking()
+  await logInAs('unknown')
+  return () => logInAs('postgres')
+}
+
 const postgresFaults: readonly Fault[] = [
   {
     name: 'postgres-primary-stops',
@@ -80,15 +90,15 @@ const postgresFaults: readonly Fault[] = [
   {
     name: 'postgres-replica-cannot-log-in',
     alert: 'PostgresReplicationBroken',
+    cause: async (watch) => wrongLogin(await pair(await Postgres.primary(), watch)),
+  },
+  {
+    name: 'postgres-replica-cannot-log-in-beside-a-delayed-one',
+    alert: 'PostgresReplicationBroken',
     async cause(watch) {
-      const [primary, replica] = await pair(await Postgres.primary(), watch)
-      const logInAs = async (user: string): Promise<void> => {
-        await replica.send(`ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port=${primary.port} user=${user}'`)
-        await replica.send('SELECT pg_reload_conf()')
-      }
-      primary.keepWorking()
-      await logInAs('unknown')
-      return () => logInAs('postgres')
+      const primary = await Postgres.primary()
+      await watch(await primary.replica(["recovery_min_apply_delay = '4h'"]), 'delayed')
+      return wrongLogin(await pair(primary, watch))
     },
   },
   {

@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
+import { Exporter } from '../exporter.ts'
 import { Process, temporaryDirectory, until } from '../processes.ts'
 import { node, program } from '../server.ts'
 
@@ -26,11 +27,15 @@ export async function startMonitor() {
     response.end()
   }).listen(webhookPort, '127.0.0.1')
 
+  // Unless it finds a node exporter, `init` adds one on the default port
+  const machine = await Exporter.start((_, response) =>
+    response.writeHead(200, { 'content-type': 'text/plain' }).end('node_load1 1\n'),
+  )
   await promhive(
     'init',
     `--webhook=http://127.0.0.1:${webhookPort}/`,
     '--no-test',
-    `--ports=${await freePort()}`,
+    `--ports=${machine.address.split(':')[1]}`,
     `--web.listen-address=127.0.0.1:${port}`,
     `--alertmanager.web.listen-address=127.0.0.1:${alertmanagerPort}`,
   )
@@ -48,6 +53,7 @@ export async function startMonitor() {
     },
     async stop(): Promise<void> {
       await server.stop('SIGKILL')
+      await machine.stop()
       webhook.close().closeAllConnections()
       directory.remove()
     },

@@ -44,7 +44,7 @@ export class Postgres extends Database {
   holdConnections(count: number): Process {
     const scriptPath = this.write('wait.sql', '\\sleep 10 s\n')
     const flags = ['--no-vacuum', `--client=${count}`, '--time=7200', `--file=${scriptPath}`]
-    return this.spawn([join(postgresBin, 'pgbench'), ...this.#login(), ...flags])
+    return this.spawn([join(postgresBin, 'pgbench'), ...this.#login(), ...flags, 'postgres'])
   }
 
   #login(): string[] {
