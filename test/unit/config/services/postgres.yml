@@ -31,6 +31,11 @@ tests:
           pg_stat_replication_pg_current_wal_lsn_bytes{
           job="lost", instance="a", team="x", pid="2", state="streaming"}
         values: _x15 1x15
+      - series: pg_settings_recovery_min_apply_delay_seconds{job="lost", instance="a", team="x"}
+        values: '0x30'
+      - { series: 'pg_settings_recovery_min_apply_delay_seconds{job="retired", instance="a"}', values: '0x30' }
+      - { series: 'pg_settings_recovery_min_apply_delay_seconds{job="switched", instance="a"}', values: '0x30' }
+      - { series: 'pg_settings_recovery_min_apply_delay_seconds{job="backup", instance="a"}', values: '0x30' }
       - { series: 'pg_up{job="retired", instance="a"}', values: 1x30 }
       - { series: 'pg_settings_in_hot_standby{job="retired", instance="a"}', values: '0x30' }
       - { series: 'pg_settings_in_hot_standby{job="retired", instance="b"}', values: 1x4 stale }
@@ -56,8 +61,34 @@ tests:
         alertname: PostgresReplicationBroken
         exp_alerts:
           - exp_labels: { job: lost, instance: a, team: x, severity: warning }
-            exp_annotations: { summary: A replica is no longer connected to PostgreSQL at a }
+            exp_annotations: { summary: A replica is no longer connected to PostgreSQL at a, promhive_for: 300s }
       - { eval_time: 18m, alertname: PostgresReplicationBroken }
+
+  - name: a delayed replica has its delay to connect again, but another replica of the job has not
+    interval: 1m
+    input_series:
+      - { series: 'pg_up{instance="a"}', values: 1x20 }
+      - { series: 'pg_settings_in_hot_standby{instance="a"}', values: '0x20' }
+      - { series: 'pg_stat_replication_pg_current_wal_lsn_bytes{instance="a", state="streaming"}', values: 9x4 stale }
+      - { series: 'pg_stat_replication_pg_wal_lsn_diff{instance="a", state="streaming"}', values: 5x4 stale }
+      - { series: 'pg_settings_recovery_min_apply_delay_seconds{instance="replica of a"}', values: 600x20 }
+      - { series: 'pg_up{instance="b"}', values: 1x20 }
+      - { series: 'pg_settings_in_hot_standby{instance="b"}', values: '0x20' }
+      - { series: 'pg_stat_replication_pg_current_wal_lsn_bytes{instance="b", state="streaming"}', values: 9x4 stale }
+      - { series: 'pg_stat_replication_pg_wal_lsn_diff{instance="b", state="streaming"}', values: 0x4 stale }
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: PostgresReplicationBroken
+        exp_alerts:
+          - &undelayed
+            exp_labels: { instance: b, severity: warning }
+            exp_annotations: { summary: A replica is no longer connected to PostgreSQL at b, promhive_for: 300s }
+      - eval_time: 20m
+        alertname: PostgresReplicationBroken
+        exp_alerts:
+          - *undelayed
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations: { summary: A replica is no longer connected to PostgreSQL at a, promhive_for: 900s }
 
   - name: a replica is behind, and a delayed one is not
     interval: 1m

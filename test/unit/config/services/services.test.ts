@@ -73,7 +73,11 @@ describe.each(servicesWith('rules.yml'))('the alerts of $name', ({ name }) => {
     }
     const tested = rules.map((rule) => ({
       ...rule,
-      annotations: { summary: rule.annotations.summary, ...instructionsOf(rule.alert) },
+      annotations: {
+        summary: rule.annotations.summary,
+        promhive_for: rule.annotations.promhive_for,
+        ...instructionsOf(rule.alert),
+      },
     }))
     for (const { alertname, exp_alerts: alerts } of tests.tests.flatMap((test) => test.alert_rule_test ?? []))
       for (const alert of alerts ?? []) Object.assign(alert.exp_annotations, instructionsOf(alertname))
