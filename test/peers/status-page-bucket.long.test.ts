@@ -80,8 +80,8 @@ it.skipIf(minioMissing + natsMissing)(
   { timeout: 400_000 },
   async () => {
     const { configOf, get } = await publicBucket()
-    const exporter = await Exporter.start()
-    onTestFinished(() => exporter.close())
+    const exporter = await Exporter.text(() => 'orders_total 1\n')
+    onTestFinished(() => exporter.stop())
     const hive = new ManagedHive({
       config: `{ global: { scrape_interval: 2s }, scrape_configs: [{ job_name: shop, static_configs: [{ targets: ['${exporter.address}'] }] }] }`,
       files: { 'status-page-bucket.yml': configOf('status') },

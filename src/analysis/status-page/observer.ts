@@ -47,7 +47,9 @@ type LiveTarget = KnownTarget & Readonly<{ kind: ReportedKind }>
 type CheckedService = Readonly<{ id: string; name: string; checks: readonly Check[] }>
 
 const readMsMax = 10_000
-const maintenanceShownMax = 10
+const shownMs = statusPageLimits.shownDays * dayMs
+/** A nightly schedule must not bury the notes. */
+const windowsShown = { ended: 3, others: 10 }
 const noStatus: CheckStatus = { state: 'unknown', checkedMs: null }
 
 export class Observer {
@@ -78,12 +80,16 @@ export class Observer {
 
     const nowMs = Math.floor(this.#clock.nowMs())
     const windows = this.#sources.maintenance
-      .list(nowMs, nowMs + statusPageLimits.shownDays * dayMs)
+      .list(nowMs - shownMs, nowMs + shownMs)
       .filter(({ publicText }) => publicText !== null)
+    const ended = windows.filter(({ endMs }) => endMs <= nowMs)
+    const unended = windows.filter(({ endMs }) => endMs > nowMs)
+    const shownOf = (some: readonly MaintenanceWindow[]) =>
+      some.flatMap((window) => publicWindow(window, services) ?? [])
     const statusOf = (name: CheckName): CheckStatus => statuses.get(keyOf(name)) ?? noStatus
     const stateOf = (check: Check) => ({
       state: statusOf(check.name).state,
-      isInMaintenance: windows.some((window) => window.startMs <= nowMs && isCovered(check, window)),
+      isInMaintenance: unended.some((window) => window.startMs <= nowMs && isCovered(check, window)),
     })
 
     const results = targets.flatMap((target) => {
@@ -108,7 +114,7 @@ export class Observer {
         history: histories[index] ?? null,
       })),
       notes: this.#choices.notes.list(),
-      maintenance: windows.flatMap((window) => publicWindow(window, services) ?? []).slice(0, maintenanceShownMax),
+      maintenance: [...shownOf(ended).slice(-windowsShown.ended), ...shownOf(unended).slice(0, windowsShown.others)],
     }
   }
 

@@ -41,7 +41,7 @@ export type PublicStatus = StatusPageSettings &
     expiresMs: number
     services: readonly PublicService[]
     notes: readonly StatusNote[]
-    /** Windows that have not ended. */
+    /** The last windows that have ended, and then the present and planned ones. */
     maintenance: readonly PublicMaintenance[]
   }>
 

@@ -51,7 +51,8 @@ const time = (ms: number, { timezone }: PublicStatus): Markup =>
 export function pageHtml(status: PublicStatus): string {
   const { title, link, logo, services, notes, maintenance } = status
   const openNotes = notes.filter(({ endedMs }) => endedMs === null)
-  const pastNotes = notes.filter(({ endedMs }) => endedMs !== null).slice(0, pastNotesShown)
+  const unendedWindows = maintenance.filter(({ endMs }) => endMs > status.publishedMs)
+  const past = pastEntries(status)
   const name = markup`${logo !== '' && markup`<img src="${logo}" alt="">`}${title}`
   return markup`<!doctype html>
     <html lang="en" data-expires="${status.expiresMs}">
@@ -72,7 +73,7 @@ export function pageHtml(status: PublicStatus): string {
         ${summary(status, openNotes.length > 0)}
         <div class="announcements">
           ${openNotes.map((note) => openNote(note, status))}
-          ${maintenance.map((window) => maintenanceCard(window, status))}
+          ${unendedWindows.map((window) => maintenanceCard(window, status))}
         </div>
         ${
           services.length > 0 &&
@@ -87,10 +88,10 @@ export function pageHtml(status: PublicStatus): string {
           </section>`
         }
         ${
-          pastNotes.length > 0 &&
+          past.length > 0 &&
           markup`<section>
-            <h2>Past incidents</h2>
-            <ul class="card rows">${pastNotes.map((note) => pastNote(note, status))}</ul>
+            <h2>Past notices</h2>
+            <ul class="card rows">${past}</ul>
           </section>`
         }
       </main>
@@ -119,7 +120,7 @@ function summary(status: PublicStatus, hasOpenNote: boolean): Markup {
 
   // People may know of a problem that no check sees, and the page must not contradict them
   const current =
-    state === 'up' && hasOpenNote ? banner('note', 'There is an open notice') : banner(state, headline(status))
+    state === 'up' && hasOpenNote ? banner('note', 'Please see the notice below') : banner(state, headline(status))
   return markup`<div class="aging" aria-live="polite">${untilExpired(current, banner('unknown', serviceStateTexts.unknown))}</div>
     <noscript><p>If that time is over five minutes ago, the states below are out of date.</p></noscript>`
 }
@@ -148,6 +149,25 @@ function maintenanceCard(window: PublicMaintenance, status: PublicStatus): Marku
     <p class="text">${window.text}</p>
     <p class="detail">${printPeriod(window.startMs, window.endMs, status.timezone)}</p>
   </article>`
+}
+
+/** The notes and maintenance that have ended, the newest first. */
+function pastEntries(status: PublicStatus): Markup[] {
+  const notes = status.notes.flatMap((note) =>
+    note.endedMs === null ? [] : { endMs: note.endedMs, entry: pastNote(note, status) },
+  )
+  const windows = status.maintenance
+    .filter(({ endMs }) => endMs <= status.publishedMs)
+    .map((window) => ({ endMs: window.endMs, entry: pastMaintenance(window, status) }))
+  return [...notes.slice(0, pastNotesShown), ...windows].sort((a, b) => b.endMs - a.endMs).map(({ entry }) => entry)
+}
+
+function pastMaintenance({ services, startMs, endMs, text }: PublicMaintenance, status: PublicStatus): Markup {
+  return markup`<li>
+    <h3>Maintenance: ${serviceNames(status, services)}</h3>
+    <p class="detail">${printPeriod(startMs, endMs, status.timezone)}</p>
+    <div class="updates"><p class="text">${text}</p></div>
+  </li>`
 }
 
 function pastNote(note: StatusNote, status: PublicStatus): Markup {

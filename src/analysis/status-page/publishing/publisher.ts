@@ -106,7 +106,7 @@ export class Publisher {
       save()
       for (const outlet of outlets) this.#outlets.getOrInsert(keyOf(outlet), outlet)
     } finally {
-      for (const outlet of outlets) if (this.#outlets.get(keyOf(outlet)) !== outlet) await outlet.withdraw()
+      for (const outlet of outlets) if (this.#outlets.get(keyOf(outlet)) !== outlet) await outlet.close()
     }
   }
 
