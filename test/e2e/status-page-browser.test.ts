@@ -46,7 +46,7 @@ describe.skipIf(missing !== '')(`the published status page ${missing}`, { timeou
 
   it.each([
     ['healthy', healthyStatus, 'All services are operational'],
-    ['broken', brokenStatus, 'Shop is down'],
+    ['broken', brokenStatus, 'Outage affecting Shop'],
   ])('%s, it fits both widths and is accessible', async (name, statusAt, headline) => {
     const { page, text } = await open(statusAt(Date.now()))
     expect(await text()).toContain(headline)
@@ -76,7 +76,7 @@ describe.skipIf(missing !== '')(`the published status page ${missing}`, { timeou
     await page.getByText('1 day with downtime').click()
     status = brokenStatus(Date.now())
     await page.clock.fastForward(30_000)
-    await eventually(text).toContain('Shop is down')
+    await eventually(text).toContain('Outage affecting Shop')
     expect(await page.locator('details[open]').count()).toBe(1)
 
     isUp = false
@@ -87,7 +87,7 @@ describe.skipIf(missing !== '')(`the published status page ${missing}`, { timeou
 
     isUp = true
     await page.clock.fastForward(30_000)
-    await eventually(text).toContain('Shop is down')
+    await eventually(text).toContain('Outage affecting Shop')
   })
 
   it('without scripts, it is complete, and expires five minutes after it was loaded', async () => {

@@ -170,7 +170,7 @@ describe.skipIf(missing !== '')(`a status page ${missing}`, { timeout: 180_000 }
     await page.getByText('We have found the cause.').waitFor()
     await pictures('setup')
     await page.goto(publicUrl)
-    expect(await page.locator('main').innerText()).toMatch(/^Shop is down[^]*We are <investigating>\./)
+    expect(await page.locator('main').innerText()).toMatch(/^Outage affecting Shop[^]*We are <investigating>\./)
     await pictures('real-outage')
     await page.goto('about:blank')
   })

@@ -50,9 +50,9 @@ export function withoutStates(status: PublicStatus): PublicStatus {
   return { ...status, services: status.services.map((service) => ({ ...service, state: 'unknown' })) }
 }
 
+const worstFirst: readonly ServiceState[] = ['down', 'partial', 'unknown', 'maintenance', 'up']
+
+/** That of the worst service. */
 export function overallState({ services }: PublicStatus): ServiceState {
-  const states = new Set(services.map(({ state }) => state))
-  if (states.has('down') || states.has('partial')) return states.size === 1 && states.has('down') ? 'down' : 'partial'
-  if (states.has('unknown') || states.size === 0) return 'unknown'
-  return states.has('maintenance') ? 'maintenance' : 'up'
+  return worstFirst.find((state) => services.some((service) => service.state === state)) ?? 'unknown'
 }

@@ -38,7 +38,7 @@ a { color: inherit }
 ul, ol { list-style: none }
 :focus-visible { outline: 2px solid var(--planned-ink); outline-offset: 3px; border-radius: 2px }
 svg { flex: none; width: 1.125rem; height: 1.125rem }
-circle { fill: var(--tone) }
+circle { fill: color-mix(in srgb, var(--tone) 60%, var(--fill)) }
 path { fill: none; stroke: var(--card); stroke-width: 2.4; stroke-linecap: round; stroke-linejoin: round }
 
 header { margin-bottom: clamp(1.25rem, 4vw, 2rem) }
@@ -47,11 +47,13 @@ h1 { font-size: 1.375rem; font-weight: 650; letter-spacing: -.015em }
 h1 img { height: 2.25rem; max-width: 45vw; object-fit: contain }
 h2, h3 { font-size: 1rem; font-weight: 600 }
 section { margin-top: 2.25rem }
-section > h2 { margin-bottom: .75rem; color: var(--muted); font-size: .875rem }
+section > h2 { display: flex; align-items: baseline; justify-content: space-between; gap: 1rem; margin-bottom: .75rem }
+section > h2 span { color: var(--muted); font-size: .8125rem; font-weight: 400 }
 .card { border: 1px solid var(--line); border-radius: .875rem; background: var(--card) }
 .rows > li, article.card { padding: 1.25rem var(--inset) }
 .rows > li + li { border-top: 1px solid var(--line) }
-.detail, .scale, .legend, details, footer, noscript p { color: var(--muted); font-size: .8125rem }
+.detail, .legend, details, footer, noscript p { color: var(--muted); font-size: .8125rem }
+.detail b { color: var(--ink); font-weight: 600 }
 .text { white-space: pre-line }
 noscript p { margin: .5rem var(--inset) 0 }
 
@@ -70,23 +72,28 @@ article h2 { margin-bottom: .625rem }
   background: var(--wash); color: var(--tone); font-size: .8125rem; vertical-align: .05em;
 }
 .updates li + li { margin-top: .875rem }
-.updates li + li .text, .rows .updates .text { font-size: .9375rem }
+.updates li + li .text { color: var(--muted) }
+.rows .text { font-size: .9375rem }
 .rows .updates { margin-top: .75rem; padding-left: 1rem; border-left: 2px solid var(--line) }
 
 .service { display: flex; align-items: start; justify-content: space-between; gap: 1rem }
 .service .aging { flex: none; justify-items: end }
 .state { display: flex; align-items: center; gap: .4rem; color: var(--tone); font: 500 .875rem/1.5rem system-ui }
-.bars { display: flex; align-items: center; gap: clamp(1px, .3vw, 2px); height: 2.25rem; margin: .625rem 0 .375rem }
+.bars { display: flex; align-items: center; gap: 2px; height: 2.25rem; margin: .5rem 0 }
 i { background: var(--fill); border-radius: 2px; print-color-adjust: exact; forced-color-adjust: none }
 .bars i { flex: 1; height: 1.75rem }
 .bars .partial, .bars .down { height: 100% }
 .bars .patchy { opacity: .55 }
 .bars i:hover { opacity: .7 }
-.scale { display: flex; justify-content: space-between; gap: .75rem }
-.scale span { flex: none }
-.scale b { color: var(--ink); font-weight: 500; text-align: center }
-.remark { text-align: center }
-summary { width: fit-content; margin-top: .25rem; padding: .125rem 0; cursor: pointer }
+/* Gaps between bars this thin would flicker */
+@media (max-width: 36rem) {
+  .bars { gap: 0; height: 1.625rem }
+  .bars i { height: 1.125rem; border-radius: 0 }
+  .bars .partial, .bars .down { border-radius: 1px }
+  .bars :first-child { border-radius: 3px 0 0 3px }
+  .bars :last-child { border-radius: 0 3px 3px 0 }
+}
+summary { width: fit-content; padding: .125rem 0; cursor: pointer }
 dl { display: grid; grid-template-columns: max-content 1fr; gap: .25rem 1rem; margin-top: .375rem }
 dt { color: var(--ink) }
 .legend { display: flex; flex-wrap: wrap; justify-content: center; gap: .25rem 1.125rem; margin-top: .875rem }
@@ -100,8 +107,12 @@ footer a + a { margin-left: 1.25rem }
 .aging > div { display: grid; grid-area: 1 / 1 }
 .current { animation: hide 1s ${currentMs / 1000}s forwards }
 .expired { visibility: hidden; animation: show 1s ${currentMs / 1000}s forwards }
+.bars { animation: fade 1s ${currentMs / 1000}s forwards }
+@keyframes fade { to { filter: grayscale(1) opacity(.45) } }
 @keyframes hide { from, to { visibility: hidden } }
 @keyframes show { from, to { visibility: visible } }
 .is-current .current, .is-expired .expired { visibility: visible; animation: none }
 .is-current .expired, .is-expired .current { display: none }
+.is-current .bars { animation: none }
+.is-expired .bars, .unknown > .bars { filter: grayscale(1) opacity(.45) }
 `

@@ -78,7 +78,7 @@ export function pageHtml(status: PublicStatus): string {
         ${
           services.length > 0 &&
           markup`<section>
-            <h2>Services</h2>
+            <h2>Services <span aria-hidden="true">A bar for each day, until today</span></h2>
             <ul class="card rows">${services.map((service) => serviceRow(service, status))}</ul>
             <p class="legend" aria-hidden="true">
               <span><i class="up"></i>No outage</span><span><i class="partial"></i>Short outage</span>
@@ -127,7 +127,7 @@ function summary(status: PublicStatus, hasOpenNote: boolean): Markup {
 
 function updateList(note: StatusNote, status: PublicStatus): Markup {
   const items = note.updates.map(({ atMs, text }, index) => {
-    const label = atMs === note.endedMs ? 'Resolved' : index === 0 ? 'Posted' : 'Update'
+    const label = atMs === note.endedMs ? 'Resolved' : index === 0 ? 'Posted' : 'Updated'
     return markup`<li><p class="text">${text}</p><p class="detail">${label} ${time(atMs, status)}</p></li>`
   })
   return markup`<ol class="updates">${items.reverse()}</ol>`
@@ -182,7 +182,7 @@ function pastNote(note: StatusNote, status: PublicStatus): Markup {
 function serviceRow({ name, state, history }: PublicService, status: PublicStatus): Markup {
   const label = (shown: ServiceState): Markup =>
     markup`<p class="state ${shown}">${icon(shown)}${serviceStateTexts[shown]}</p>`
-  return markup`<li>
+  return markup`<li class="${state}">
     <div class="service"><h3>${name}</h3><div class="aging">${untilExpired(label(state), label('unknown'))}</div></div>
     ${history !== null && dailyBars(history, status)}
   </li>`
@@ -205,9 +205,6 @@ function dailyBars(history: PublicHistory, { timezone }: PublicStatus): Markup {
   const events = eventful.map((day) => markup`<dt>${printDate(day.date)}</dt><dd>${describeDay(day)}</dd>`)
   const count = eventful.length === 1 ? '1 day' : `${eventful.length} days`
   return markup`<div class="bars" aria-hidden="true">${bars}</div>
-    <p class="scale">
-      <span aria-hidden="true">${days.length} days</span><b>${figure}</b><span aria-hidden="true">Today</span>
-    </p>
-    ${remark !== '' && markup`<p class="detail remark">${remark}</p>`}
+    <p class="detail"><b>${figure}</b> ${remark}</p>
     ${eventful.length > 0 && markup`<details><summary>${count} with downtime</summary><dl>${events}</dl></details>`}`
 }

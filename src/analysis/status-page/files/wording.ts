@@ -73,19 +73,19 @@ export function describeDay(day: Durations): string {
 
 /** The figure of all days, and what must be said beside it. */
 export function describeHistory(
-  { startMs, dataStartMs, total, runs }: PublicHistory,
+  { startMs, dataStartMs, total, days, runs }: PublicHistory,
   timezone: string,
 ): Readonly<{ figure: string; remark: string }> {
   if (dataStartMs === null) return { figure: 'No data yet', remark: '' }
-  const since = dataStartMs > startMs ? ` since ${localTime(dataStartMs, timezone).date}` : ''
+  const period = dataStartMs > startMs ? `since ${localTime(dataStartMs, timezone).date}` : `over ${days.length} days`
   if (runs !== null)
-    return { figure: `${runs.onTime} of ${runs.onTime + runs.late + runs.failed} runs on time${since}`, remark: '' }
+    return { figure: `${runs.onTime} of ${runs.onTime + runs.late + runs.failed} runs on time`, remark: period }
 
   const percent = availabilityPercent(total)
   const uncounted = uncountedTimes({ ...total, unknownMs: total.unknownMs - (dataStartMs - startMs) })
   return {
-    figure: percent === null ? 'No data yet' : `${printPercent(percent)} available${since}`,
-    remark: uncounted.length === 0 ? '' : `Not counted: ${uncounted.join(', and ')}`,
+    figure: percent === null ? 'No data' : `${printPercent(percent)} available`,
+    remark: uncounted.length === 0 ? period : `${period}, not counting ${uncounted.join(' and ')}`,
   }
 }
 
@@ -107,7 +107,5 @@ export function headline(status: PublicStatus): string {
     return isPartial ? 'Some services have no current status' : serviceStateTexts.unknown
   }
   const affected = services.filter((service) => service.state === 'down' || service.state === 'partial')
-  if (affected.length > 1)
-    return state === 'down' ? 'All services are down' : `${affected.length} services have an outage`
-  return `${affected[0]!.name} ${affected[0]!.state === 'down' ? 'is down' : 'has a partial outage'}`
+  return `${serviceStateTexts[state]} affecting ${affected.length === 1 ? affected[0]!.name : `${affected.length} services`}`
 }

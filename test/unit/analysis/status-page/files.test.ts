@@ -28,8 +28,7 @@ it('names and notes stay text in every format', () => {
 it('one failed check is neither 100 % nor plain green, and unknown time is beside the figure', () => {
   const service = publicService('Shop', 'up', nowMs, { 1: { downMs: 15_000 }, 2: { unknownMs: 7_200_000 } }, 10)
   const html = textsOf({ ...healthyStatus(nowMs), services: [service] })['index.html']
-  expect(html).toContain('99.998 % available since 31 Dec 2026')
-  expect(html).toContain('Not counted: 2 h without data')
+  expect(html).toContain('<b>99.998 % available</b> since 31 Dec 2026, not counting 2 h without data')
   expect(html).toContain('<i class="partial" title="8 Jan 2027: 99.982 % available, down for 15 s">')
   expect(html.match(/<i class="unknown" title/g)).toHaveLength(80)
 })
@@ -38,9 +37,9 @@ it.each([
   [['up', 'up'], 'All services are operational'],
   [['up', 'unknown'], 'Some services have no current status'],
   [['maintenance', 'up'], 'Maintenance is in progress'],
-  [['unknown', 'down'], 'S1 is down'],
-  [['partial', 'down', 'up'], '2 services have an outage'],
-  [['down', 'down'], 'All services are down'],
+  [['unknown', 'down'], 'Outage affecting S1'],
+  [['partial', 'down', 'up'], 'Outage affecting 2 services'],
+  [['partial', 'up'], 'Partial outage affecting S0'],
   [[], 'No current status'],
 ])('the headline for %j', (states, expected) => {
   const services = states.map((state, index) => ({ id: `s${index}`, name: `S${index}`, state, history: null }))
