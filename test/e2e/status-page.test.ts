@@ -8,9 +8,11 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { pageFiles } from '../../src/analysis/status-page/files/page-files.ts'
 import { expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
+import { brokenStatus } from '../support/status-page.ts'
 
 const missing = missingPrograms('chromium')
 const run = promisify(execFile)
@@ -188,10 +190,12 @@ describe.skipIf(missing !== '')(`a status page ${missing}`, { timeout: 180_000 }
     ).json()
     const labelValues = series.flatMap(({ __name__, ...labels }) => Object.values(labels))
     expect(labelValues).toEqual(expect.arrayContaining(['private-team', 'private-name', 'SiteDown', 'HTTP status 503']))
-    // `http` is the kind of a check, and begins the names of XML's namespaces
-    const secrets = [...labelValues, ...silenceIds, 'private-', '127.0.0.1', base, hostname()].filter(
-      (text) => text !== 'http',
+    // Some labels are words that every status page has, such as `http`
+    const anyPage = JSON.stringify(pageFiles(brokenStatus(Date.now())))
+    const telling = [...labelValues, hostname()].filter(
+      (text) => !anyPage.toLowerCase().includes(text.toLowerCase()) && text.length > 3,
     )
+    const secrets = [...telling, ...silenceIds, 'private-', '127.0.0.1', base]
 
     const names = readdirSync(www)
     expect(names).toEqual(['.promhive-status-page', 'api.svg', 'feed.atom', 'index.html', 'shop.svg', 'status.json'])
