@@ -41,6 +41,7 @@ export async function exchangeExamples({
   await availability(clientOf(url))
   await blindSpots(clientOf(url), url, alertmanagerUrl)
   await trial(clientOf(trialUrl))
+  await statusPage(clientOf(url))
   await addedTargets(clientOf(url), exporterAddress)
 
   // These come last, because they stop scrapes and move shards
@@ -210,6 +211,22 @@ async function trial(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/trial/query', { query: 'up', time: String(nowSeconds()) })
   await ask('GET /api/promhive/trial/migration.md')
   await ask('GET /api/promhive/trial')
+}
+
+async function statusPage(ask: Ask): Promise<void> {
+  const path = '/api/promhive/status_page'
+  const [{ name: target, labels }] = (await ask('GET /api/promhive/availability', { days: '1' })).data.targets
+  await ask(`POST ${path}/settings`, { title: 'Example Ltd', timezone: 'Europe/Berlin' })
+  await ask(`POST ${path}/services`, { name: 'Store', target, job: labels.job })
+  await ask(`POST ${path}/services/rename`, { service: 'Store', name: 'Shop' })
+  await ask(`POST ${path}/destinations`, { listen: '' })
+  await ask(`POST ${path}/notes`, { text: 'Payments are slow.', service: 'Shop' })
+  await ask(`POST ${path}/notes/update`, { text: 'We have found the cause.' })
+  const [note] = (await ask(`POST ${path}/notes/end`, { text: 'Payments work again.' })).data.notes
+  await ask(`GET ${path}`)
+  await ask(`GET ${path}/preview`)
+  await ask(`POST ${path}/notes/remove`, { note: note.id })
+  await ask(`POST ${path}/services/remove`, { service: 'Shop' })
 }
 
 async function addedTargets(ask: Ask, exporterAddress: string): Promise<void> {
