@@ -1,5 +1,5 @@
 // Reads the samples of targets, and applies the definition to them. The storage reduces the samples to runs, so little
-// arrives here. Nothing is cached, so a backfill, a deletion or a new maintenance window shows at once.
+// arrives here. Only blocks cache runs, so a backfill, a deletion or a new maintenance window shows at once.
 //
 // A period is read in slices of time, and a slice in batches of targets. That bounds the memory, and the time for which
 // a storage worker is busy with one request.

@@ -6,7 +6,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { escapeRegex } from '../../core/base/escapes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
-import { labelValue, metricNameLabel, quote, valuesKey, type Labels } from '../../core/model/labels.ts'
+import { labelsKey, labelValue, metricNameLabel, quote, valuesKey, type Labels } from '../../core/model/labels.ts'
 import { equals, type Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
@@ -94,8 +94,9 @@ async function listSeries(
   selectors: readonly Selector[],
   range: HalfOpenRange,
 ): Promise<readonly Labels[]> {
-  const series = await source.series(selectors, range, seriesMax)
-  if (series.length <= seriesMax) return series
+  const listed = await source.series(selectors, range, seriesMax)
+  const series = new Map(listed.map((labels) => [labelsKey(labels), labels]))
+  if (series.size <= seriesMax) return [...series.values()]
   throw new PromhiveError('TOO_LARGE', `the report would read more than ${seriesMax} series: ${narrowingAdvice}`)
 }
 

@@ -13,7 +13,7 @@ import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { type Matcher, matchersKey } from '../../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
-import { RunsBuilder, type Runs } from '../../../core/model/sample-runs.ts'
+import { joinRuns, RunsBuilder, type Runs } from '../../../core/model/sample-runs.ts'
 import { lastWindowEnd, moveSample, nextWindowStart } from '../../../core/model/samples.ts'
 import type {
   SampleColumns,
@@ -363,8 +363,25 @@ export class BlockReader implements SeriesSource {
     return hasSummary
   }
 
-  /** The runs of a series without deletions in the closed range. Of a steady chunk, it decodes only one sample. */
+  /**
+   * The runs of a series without deletions in the closed range. Those of its whole hours are cached, so that a range
+   * which moves with the time finds them again.
+   */
   readRuns(ref: number, startMs: number, endMs: number, scratch: SampleColumns): Runs {
+    const fromMs = startMs <= this.#meta.minTime ? -Infinity : Math.ceil(startMs / hourMs) * hourMs
+    const toMs = endMs >= this.#meta.maxTime ? Infinity : Math.floor((endMs + 1) / hourMs) * hourMs - 1
+    const table = fromMs < toMs ? this.#indexFile.cache.summaries.runsTable(this, fromMs, toMs) : null
+    if (table === null) return this.#decodeRuns(ref, startMs, endMs, scratch)
+
+    const cached = table.runsOf(ref, () => this.#decodeRuns(ref, fromMs, toMs, scratch))
+    if (fromMs <= startMs && toMs >= endMs) return cached
+    const before = startMs < fromMs ? [this.#decodeRuns(ref, startMs, fromMs - 1, scratch)] : []
+    const after = endMs > toMs ? [this.#decodeRuns(ref, toMs + 1, endMs, scratch)] : []
+    return joinRuns([...before, cached, ...after])!
+  }
+
+  /** Of a steady chunk, this decodes only one sample. */
+  #decodeRuns(ref: number, startMs: number, endMs: number, scratch: SampleColumns): Runs {
     this.index.series(ref, seriesEntry, startMs, endMs)
     const { minTimes, maxTimes, chunkRefs, chunkCount } = seriesEntry
     const lastRef = chunkRefs[chunkCount - 1]!

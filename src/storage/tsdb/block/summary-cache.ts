@@ -7,6 +7,7 @@
 // summaries would drop each before its next use.
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SampleColumns, SummaryKind } from '../../../core/model/samples.ts'
+import { RunsTable } from './runs-table.ts'
 import { appendSummary, summarize, summaryLength, summarySpans } from './summary.ts'
 
 /** The memory of a table's objects, without their content. */
@@ -24,10 +25,12 @@ const noSummary = -1
  */
 export const idleTrimsMax = 10
 
+type Table = SummaryTable | RunsTable
+
 export class SummaryCache {
   #bytesMax: number
   /** By block, then by a key for the selector, the window and the kind of summary. */
-  readonly #tables = new Map<object, Map<string, SummaryTable>>()
+  readonly #tables = new Map<object, Map<string, Table>>()
   #bytes = 0
 
   constructor(bytesMax: number) {
@@ -49,12 +52,28 @@ export class SummaryCache {
    * @param refs the series that a selector finds; the same for each use of `key`.
    */
   table(block: object, key: string, kind: SummaryKind, refs: Uint32Array): SummaryTable | null {
-    const tables = this.#tables.get(block) ?? new Map<string, SummaryTable>()
-    let table = tables.get(key)
+    const create = (bytes: number): SummaryTable => new SummaryTable(kind, refs, bytes, this.#reserve)
+    return this.#findOrCreate(block, key, refs.length * bytesPerSeries, create)
+  }
+
+  /** Likewise, a table for the runs in a range of the block. */
+  runsTable(block: object, startMs: number, endMs: number): RunsTable | null {
+    return this.#findOrCreate(block, `runs ${startMs} ${endMs}`, 0, (bytes) => new RunsTable(bytes, this.#reserve))
+  }
+
+  /** A key begins with the kind of its table, so it always has the same class. */
+  #findOrCreate<T extends Table>(
+    block: object,
+    key: string,
+    contentBytes: number,
+    create: (bytes: number) => T,
+  ): T | null {
+    const tables = this.#tables.get(block) ?? new Map<string, Table>()
+    let table = tables.get(key) as T | undefined
     if (table === undefined) {
-      const bytes = tableBytes + key.length + refs.length * bytesPerSeries
+      const bytes = tableBytes + key.length + contentBytes
       if (!this.#reserve(bytes)) return null
-      table = new SummaryTable(kind, refs, bytes, this.#reserve)
+      table = create(bytes)
       tables.set(key, table)
       this.#tables.set(block, tables)
     }
