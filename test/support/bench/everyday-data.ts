@@ -83,7 +83,7 @@ const allSeries = (jobs) =>
   )
 
 /** Promhive joins the chunks of two hours when it cuts a block, and again when it compacts. */
-function joined(chunks) {
+export function joined(chunks) {
   return joinChunks(chunks.flatMap((_, i) => (i % 2 === 0 ? joinChunks(chunks.slice(i, i + 2), 'pack all') : [])))
 }
 

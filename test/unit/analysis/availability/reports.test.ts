@@ -1,0 +1,205 @@
+// Which series make up a target, on samples in memory. Times are minutes since midnight, and each has a check.
+import { expect, it } from 'vitest'
+import { noMaintenance } from '../../../../src/analysis/availability/maintenance/window.ts'
+import { AvailabilityReports } from '../../../../src/analysis/availability/reports.ts'
+import type { ReportSource } from '../../../../src/analysis/availability/source.ts'
+import { Cancel } from '../../../../src/core/base/cancel.ts'
+import { PromhiveError } from '../../../../src/core/base/errors.ts'
+import { labelsFromObject, labelValue } from '../../../../src/core/model/labels.ts'
+import { compileMatchers } from '../../../../src/core/model/matching.ts'
+import { runsOfSamples } from '../../../../src/core/model/sample-runs.ts'
+
+const midnightMs = Date.parse('2027-01-09T00:00:00Z')
+const at = (minute: number) => midnightMs + minute * 60_000
+const now = 600
+const caller = { scope: null, cancellation: new Cancel() }
+
+/** Has samples in [from, to), and a staleness marker at `to`, unless that is now. */
+function series(name: string, labels: object, from: number, to: number, valueAt = (_minute: number) => 1) {
+  const samples = Array.from({ length: to - from }, (_, i) => [at(from + i), valueAt(from + i)])
+  return {
+    labels: labelsFromObject({ __name__: name, job: 'checks', ...labels }),
+    samples: to < now ? [...samples, [at(to), NaN]] : samples,
+  }
+}
+const downIn = (from: number, to: number) => (minute: number) => Number(minute < from || minute >= to)
+const probe = (labels: object, from = 0, to = now, valueAt = downIn(0, 0)) =>
+  series('probe_success', labels, from, to, valueAt)
+
+function configured(labels, more = {}) {
+  const formerNames = Object.entries(more['former'] ?? {}).map(([instance, minute]) => ({
+    job: 'checks',
+    instance,
+    machine: '',
+    untilMs: at(minute as number),
+  }))
+  return {
+    labels: labelsFromObject({ job: 'checks', ...labels }),
+    address: '',
+    kind: 'site',
+    objectivePercent: null,
+    formerNames,
+    ...more,
+  }
+}
+
+function reportsOf(stored: ReturnType<typeof series>[], targets: object[] = [], more: Partial<ReportSource> = {}) {
+  const select = (selector, { startMs, endMs }) => {
+    const matchers = compileMatchers(selector)
+    return stored
+      .filter(({ labels }) => matchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
+      .map(({ labels, samples }) => ({ labels, samples: samples.filter(([ms]) => ms >= startMs && ms < endMs) }))
+      .filter(({ samples }) => samples.length > 0)
+  }
+  const selectAll = (selectors, range) => selectors.flatMap((selector) => select(selector, range))
+  const source = {
+    configured: targets,
+    replicaLabels: ['replica'],
+    tenantLabel: '',
+    series: async (selectors, range) => selectAll(selectors, range).map(({ labels }) => labels),
+    liveSeries: async (selectors, range) =>
+      selectAll(selectors, range).flatMap(({ labels, samples }) => (Number.isNaN(samples.at(-1)[1]) ? [] : [labels])),
+    async runs(selector, range, runsMax = Infinity) {
+      const found = select(selector, range)
+      // Makes reports divide their batches
+      if (found.length > 1 && runsMax < Infinity) throw new PromhiveError('TOO_LARGE', 'too many runs')
+      return found.map(({ labels, samples }) => {
+        const [times, values] = [0, 1].map((column) => Float64Array.from(samples, (sample) => sample[column]))
+        return { labels, runs: runsOfSamples({ times, values, length: samples.length }) }
+      })
+    },
+    incidents: async () => [],
+    pause: async () => {},
+    warnings: () => [],
+    ...more,
+  } as ReportSource
+  const keptHistory = { command: () => null }
+  return new AvailabilityReports({
+    nowMs: () => at(now),
+    openSource: () => source,
+    maintenance: noMaintenance,
+    keptHistory,
+  })
+}
+
+/** Each target as `name team: up/down`, in minutes. */
+async function check(reports: AvailabilityReports, request = {}) {
+  const { report } = await reports.report({ period: { days: 1 }, ...request }, caller)
+  return report.targets.map(({ name, team, isRemoved, total }) => {
+    const title = [name, team, isRemoved ? 'removed' : ''].filter(Boolean).join(' ')
+    return `${title}: ${total.upMs / 60_000}/${total.downMs / 60_000}`
+  })
+}
+
+it('follows renames, and finds a target by a former name or its address', async () => {
+  const stored = [
+    probe({ instance: 'a' }, 0, 101, downIn(90, 101)),
+    probe({ instance: 'b' }, 100, 200),
+    probe({ instance: 'c' }, 200),
+  ]
+  const reports = reportsOf(stored, [
+    configured({ instance: 'c' }, { former: { a: 100, b: 200 }, address: 'https://c/' }),
+  ])
+  for (const targets of [undefined, ['a'], ['b'], ['c'], ['https://c']])
+    expect(await check(reports, { targets })).toEqual(['c: 590/10'])
+  expect(await check(reports, { period: { since: '2027-01-09', until: '2027-01-09T01:00:00Z' } })).toEqual(['c: 60/0'])
+})
+
+it('does not give the history of a name to the target that takes it', async () => {
+  const stored = [probe({ instance: 'a' }, 0, now, downIn(100, now)), probe({ instance: 'b' }, 100)]
+  const reports = reportsOf(stored, [
+    configured({ instance: 'a' }),
+    configured({ instance: 'b' }, { former: { a: 100 } }),
+  ])
+  expect(await check(reports)).toEqual(['a: 0/499', 'b: 600/0'])
+  expect(await check(reports, { targets: ['a'] })).toEqual(['a: 0/499'])
+})
+
+it('follows a change of the team, but keeps apart what two teams have at once', async () => {
+  const moved = [probe({ instance: 'a', team: 'x' }, 0, 100), probe({ instance: 'a', team: 'y' }, 100)]
+  const twins = [probe({ instance: 'b', team: 'x' }), probe({ instance: 'b', team: 'y' }, 0, now, downIn(0, 5))]
+  const reports = reportsOf([...moved, ...twins])
+  expect(await check(reports)).toEqual(['a y: 600/0', 'b x: 600/0', 'b y: 595/5'])
+  expect(await check(reports, { teams: ['y'] })).toEqual(['a y: 600/0', 'b y: 595/5'])
+  expect(await check(reportsOf(moved, [], { tenantLabel: 'team' }))).toEqual(['a x removed: 100/0', 'a y: 500/0'])
+})
+
+it('counts the servers of a pair once, and the targets of two agents twice', async () => {
+  const pair = [
+    probe({ instance: 'a', replica: '1' }, 0, 300, downIn(10, 20)),
+    probe({ instance: 'a', replica: '2' }, 0, now, downIn(11, 21)),
+  ]
+  const agents = [series('up', { instance: 'b', site: '1' }, 0, now), series('up', { instance: 'b', site: '2' }, 0, 50)]
+  expect(await check(reportsOf([...pair, ...agents]))).toEqual(['a: 589/11', 'b: 600/0', 'b removed: 50/0'])
+})
+
+it('does not take a dead blackbox exporter for an outage of its sites', async () => {
+  const stored = [probe({ instance: 'a' }, 0, 100), series('up', { instance: 'a' }, 0, now, downIn(100, now))]
+  expect(await check(reportsOf(stored, [configured({ instance: 'a' }, { kind: null })]))).toEqual(['a: 100/0'])
+  expect(await check(reportsOf(stored))).toEqual(['a: 100/0'])
+})
+
+it('reports a group as down while any of its targets is', async () => {
+  const reports = reportsOf([
+    probe({ instance: 'a' }, 0, now, downIn(10, 20)),
+    probe({ instance: 'b' }, 15, now, downIn(15, 30)),
+  ])
+  const request = { period: { days: 1 }, targets: ['a', 'b', 'c'], groups: [['a', 'b'], ['c']] }
+  const { groups, unknownTargets } = await reports.report(request, caller)
+  expect(groups.map(({ total }) => [total.upMs / 60_000, total.downMs / 60_000])).toEqual([
+    [580, 20],
+    [0, 0],
+  ])
+  expect(unknownTargets).toMatchObject([{ target: 'c' }])
+})
+
+it('takes the budget from the 30 days before the end of the period', async () => {
+  const reports = reportsOf(
+    [probe({ instance: 'a' }, -9_400, now, downIn(-100, -96))],
+    [configured({ instance: 'a' }, { objectivePercent: 99.9 })],
+  )
+  const { report } = await reports.report({ period: { days: 1 } }, caller)
+  expect(report.targets[0].objective).toMatchObject({ percent: 99.9, isMet: true, remainingBudget: 0.6 })
+})
+
+it('counts the runs of a cron job', async () => {
+  // It is due every 100 minutes, with a grace of 10. The third run fails, the fourth is late, and the fifth is missing
+  const reportsAt = [5, 105, 205, 350]
+  const last =
+    (times: number[], offset = 0) =>
+    (minute: number) =>
+      at(times.findLast((time) => time <= minute)! + offset) / 1000
+  const job = { instance: 'backup' }
+  const stored = [
+    probe(job),
+    series('promhive_check_last_report_timestamp_seconds', job, 5, now, last(reportsAt)),
+    series('promhive_check_last_success_timestamp_seconds', job, 5, now, last([5, 105, 350])),
+    series('promhive_check_deadline_timestamp_seconds', job, 5, now, last(reportsAt, 110)),
+  ]
+  const { report } = await reportsOf(stored, [configured(job, { kind: 'cron' })]).report(
+    { period: { days: 1 } },
+    caller,
+  )
+  expect(report.targets[0].runs!.total).toEqual({ onTime: 2, late: 2, failed: 1 })
+})
+
+it('gives each outage its causes and the incident of its alert', async () => {
+  const a = { instance: 'a' }
+  const stored = [
+    probe(a, 0, now, (minute) => downIn(10, 20)(minute) * downIn(590, now)(minute)),
+    series('promhive_check_cause', { ...a, cause: 'timeout' }, 10, 15),
+    series('promhive_check_cause', { ...a, cause: 'HTTP 503' }, 15, 20),
+  ]
+  const incident = (id: string, alertname: string) => ({
+    id,
+    labels: { ...a, alertname },
+    startMs: at(10),
+    endMs: at(21),
+  })
+  const incidents = async () => [incident('slow', 'SiteSlow'), incident('down', 'SiteDown')] as never
+  const { list } = await reportsOf(stored, [configured(a)], { incidents }).outages('a', { days: 1 }, caller)
+  expect(list.outages).toMatchObject([
+    { startMs: at(590), isOngoing: true, causes: [], incidentId: null },
+    { startMs: at(10), endMs: at(20), isOngoing: false, causes: ['timeout', 'HTTP 503'], incidentId: 'down' },
+  ])
+})
