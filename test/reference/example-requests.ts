@@ -145,6 +145,15 @@ async function incidents(ask: Ask): Promise<void> {
 async function availability(ask: Ask): Promise<void> {
   const { data } = await ask('GET /api/promhive/availability', { days: '1', timezone: 'Europe/Berlin' })
   await ask('GET /api/promhive/availability/outages', { target: data.targets[0].id, days: '1' })
+  await ask('POST /api/promhive/availability/retention', { keep: 'true' })
+  await ask('GET /api/promhive/availability/retention')
+
+  const withBody = (body: object) => ({ headers: asJson, body: JSON.stringify({ author: 'ann', ...body }) })
+  const times = { startMs: Date.now() - 1_800_000, endMs: Date.now() }
+  const mark = withBody({ labels: { instance: data.targets[0].name }, ...times, reason: 'New disks' })
+  const { id } = (await ask('POST /api/promhive/maintenance', {}, mark)).data
+  await ask('GET /api/promhive/maintenance')
+  await ask('POST /api/promhive/maintenance/{id}/unmark', { id }, withBody({ reason: 'It was a crash' }))
   await ask('GET /api/promhive/objectives', { days: '1' })
 }
 

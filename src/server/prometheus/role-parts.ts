@@ -61,6 +61,7 @@ import { failureLogs } from './failure-log.ts'
 import { listenPort, monitorsItself, type Settings } from './settings.ts'
 import type { Unstored } from '../storage/unstored.ts'
 import type { DurableRuleStore } from '../rule-store.ts'
+import { outlastsGeneral } from '../../core/model/retention/extension.ts'
 import { wholeFromMs } from '../../storage/query/remote-read/local-start.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -153,7 +154,10 @@ export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
       // Without blocks, this is the present time, because nothing is known to be complete
       const blocksStartMs = Math.min(nowMs, wholeFromMs(blocks, nowMs))
       // The first block may begin before its samples do, so two block ranges are added
-      return blocksStartMs + storage.chunkRangeMs * 2
+      const startMs = blocksStartMs + storage.chunkRangeMs * 2
+      // Blocks beyond the retention have only the series of availability
+      const general = storage.settings.blocks
+      return outlastsGeneral(general) ? Math.max(startMs, nowMs - general.retentionMs) : startMs
     },
   })
 }

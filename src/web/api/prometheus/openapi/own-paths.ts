@@ -7,6 +7,7 @@ import { alertmanager, blindSpots, incidents } from './alerting-topics.ts'
 import { annotations } from './annotations-topic.ts'
 import { availability } from './availability-topic.ts'
 import { dashboards, savedRules } from './document-topics.ts'
+import { maintenance } from './maintenance-topic.ts'
 import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
 import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
 import { formOf, parameterOf } from './parameters.ts'
@@ -25,6 +26,7 @@ export const ownTopics: readonly ApiTopic[] = [
   backtests,
   incidents,
   availability,
+  maintenance,
   statusPage,
   blindSpots,
   alertmanager,
