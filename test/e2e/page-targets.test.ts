@@ -216,6 +216,12 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
       /store\s+\d\d?(\.\d+)?\s*%/,
     )
     await pictures('renamed')
+
+    // All samples of this young server may be in the last step of a long range
+    await page.goto(`${volume.url}/dashboard?uid=promhive-sites&from=now-30d&var-instance=store`)
+    await panelsSettled(page)
+    for (const name of ['Causes of failures', 'Successful probes', 'Response time'])
+      await eventually(() => page.getByRole('region', { name }).innerText()).toMatch(/store/)
   })
 
   it('removes a check, also from the overview', async () => {

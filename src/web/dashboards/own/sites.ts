@@ -36,6 +36,8 @@ const daysLeft = (sites: string): string =>
   `(${certificateExpiry(sites, ahead)} - time()) / 86400 and ${isProbed(sites)}`
 /** Rounded down to the three decimals of a percentage that are shown. */
 const roundedAvailability = `floor((${availability}) * 1e5) / 1e5`
+/** Likewise, to the one decimal that a graph shows. */
+const roundedSuccessRatio = `floor(${acrossRenames('avg', successRatio)} * 1e3) / 1e3`
 /** A quarter of the grid's 24 columns. */
 const quarter = { width: 6 }
 
@@ -127,7 +129,7 @@ export const sites = dashboard({
           description: 'A blackbox exporter reports no causes.',
           noDataText: 'None',
         },
-        { ...graph('Successful probes', 'percentunit', bySite(acrossRenames('avg', successRatio))), max: 1 },
+        { ...graph('Successful probes', 'percentunit', bySite(roundedSuccessRatio)), max: 1 },
         graph('Response time', 's', bySite(acrossRenames('avg', responseTime))),
         stack('Average time by phase', 's', {
           '{{phase}}': `avg by (phase) (${acrossRenames('avg', phases)})`,

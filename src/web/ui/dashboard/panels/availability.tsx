@@ -36,10 +36,12 @@ export default function AvailabilityPanel({ panel, shown, scope, time }: PanelPr
       <ul>
         {worstFirst(report.targets).map((target) => (
           <li key={target.id}>
-            <a href={`availability?${formOf({ ...period, search: target.name, open: target.id }).toString()}`}>
-              {shortName(target)} {distinctions.get(target.id)}
-            </a>
-            <small>{figureNotes(target).join(', ')}</small>
+            <span>
+              <a href={`availability?${formOf({ ...period, search: target.name, open: target.id }).toString()}`}>
+                {shortName(target)} {distinctions.get(target.id)}
+              </a>{' '}
+              <small>{figureNotes(target).join(' · ')}</small>
+            </span>
             <b>{figureText(target)}</b>
             <ShareBar
               shares={[
