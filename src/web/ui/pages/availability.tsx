@@ -12,12 +12,13 @@ import { csvText } from '../../../../protocols/http/csv.ts'
 import { manualLink } from '../../../../protocols/http/manual.ts'
 import { distinctionsOf, kindNames, minuteText, worstFirst } from '../availability/texts.ts'
 import { download } from '../browser/download.ts'
-import { Button } from '../design/button.tsx'
+import { Button, LinkButton } from '../design/button.tsx'
 import { Choice, Filter } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { useParameter } from '../navigation/address.ts'
 import { TeamChoice, useTeam, type Team } from '../parts/team-choice.tsx'
+import { isTenant } from '../server/caller.ts'
 import { isReliable, useApi } from '../server/load.ts'
 import { matches } from '../text.ts'
 import { Legend } from './availability/daily-bars.tsx'
@@ -51,6 +52,11 @@ export default function AvailabilityPage() {
   return (
     <>
       <PageHeader title="Availability" about={report && aboutText(report, period, team, search)}>
+        {!isTenant && (
+          <LinkButton kind="plain" href="status-page">
+            Status page
+          </LinkButton>
+        )}
         <Button
           icon={Download}
           disabled={report === undefined}
