@@ -19,7 +19,7 @@ it.skipIf(natsMissing)(
     const history = generateHistory(2)
     const expected = expectedFigures(history)
     const hive = await realHive(['--cluster.shards=4', '--cluster.replicas=2', retention])
-    await hive.start('a', { flags: ['--cluster.init'] })
+    await hive.start('a')
     await Promise.all([hive.start('b'), hive.start('c')])
     await hive.settled()
 
