@@ -192,6 +192,11 @@ describe.each(shapes)('%s', (_, count) => {
     ])
     expect(await text('server', '/api/v1/query_exemplars?query=hits')).toContain('"trace":"shop"')
     expect(await text('server', '/federate?match[]=hits')).toContain('tenant_id="shop"')
+    const { targets } = JSON.parse(await text('server', '/api/promhive/availability')).data
+    expect(targets).toMatchObject([{ labels: { job: 'shop' }, total: { upMs: expect.toSatisfy((ms) => ms > 0) } }])
+    // The targets of all tenants have this name
+    const outages = await text('server', `/api/promhive/availability/outages?target=${exporter.address}`)
+    expect(JSON.parse(outages).data.target.id).toBe(targets[0].id)
     expect(await text('server', '/api/promhive/dashboards')).toContain('Job shop')
     expect(await text('server', '/api/promhive/dashboards_with_data')).toContain('Job shop')
     expect(await text('alertmanager', '/api/v2/alerts/groups')).toContain('"owner":"shop"')

@@ -112,6 +112,7 @@ export async function publicInterface(root) {
   if (has('src/cli/tool/cluster.ts')) commands.push('cluster')
   if (has('src/cli/add')) commands.push('remove')
   if (has('src/cli/backup')) commands.push('backup', 'restore')
+  if (has('src/cli/report')) commands.push('report')
   if (has('src/cli/user')) commands.push('user')
   if (has('src/cli/status')) commands.push('list', 'status', 'check')
   if (has('src/cli/status/dismiss.ts')) commands.push('dismiss')
