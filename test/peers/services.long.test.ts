@@ -33,8 +33,10 @@ describe.skipIf(missing !== '')(`real services ${missing}`, { timeout: 30 * minu
     await startWebServers(sandbox)
     await startMachine(sandbox)
     await startContainers(sandbox)
-    const work = 'while :; do dd if=/bin/busybox of=/copy conv=fsync; sleep 9; done'
-    await runContainer('worker', '--restart always --memory 64m --cpus 0.5 --health-cmd true', work)
+    const work = 'while :; do dd if=/bin/busybox of=/data/copy conv=fsync; sleep 9; done'
+    // Version 1 of control groups counts writes only to a disk with a limit
+    const disk = '--volume /run/disks/data:/data --device-write-bps $(findmnt -no SOURCE /run/disks/data):10mb'
+    await runContainer('worker', `--restart always --memory 64m --cpus 0.5 --health-cmd true ${disk}`, work)
     await runContainer('retired', '--restart always', 'sleep 9999')
     monitor = await startMonitor(sandbox)
   }, 5 * minuteMs)

@@ -449,6 +449,8 @@ export class GroupState {
    * other nodes read a part of the series. 0 until all rules have been evaluated.
    */
   get cost(): number {
+    // One cheap query. With 0, a hive would take the group for an average one
+    if (this.isDormant) return 1000 / this.intervalMs
     if (this.#rules.some(({ cost, isBroken }) => cost === 0 && !isBroken)) return 0
     const costPerEvaluation = this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)
     return (1000 * costPerEvaluation) / this.intervalMs

@@ -60,7 +60,7 @@ export function withGroups<T extends LoadedRules>(loaded: T, added: readonly Rul
     if (host === undefined) {
       groups.push(group)
       // A node of an older release lacks the groups of services. They can wait for its upgrade, whereas another
-      // checksum would keep the nodes from sharing any work
+      // checksum would report the configurations as different
       if (group.needsMetric === undefined) newNames.push(group.name)
     } else groups[index] = { ...host, rules: [...host.rules, ...group.rules] }
   }

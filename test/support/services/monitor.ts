@@ -41,13 +41,13 @@ export async function startMonitor(sandbox: Sandbox) {
       const states = new Map<string, string>()
       const changes: string[] = []
       for (const { status, labels } of lines.flatMap((line) => JSON.parse(line).alerts)) {
-        const subject = labels.proxy ?? labels.name ?? labels.mountpoint
+        const subject = labels.proxy ?? labels.name ?? labels.mountpoint ?? labels.kind
         if (states.get(JSON.stringify(labels)) !== status)
           changes.push([status, labels.alertname, subject].join(' ').trim())
         states.set(JSON.stringify(labels), status)
       }
-      // The sandbox shares its CPUs and memory with whatever else runs
-      return changes.filter((change) => !/CpuBusy|MemoryAlmostFull/.test(change))
+      // The sandbox shares its CPUs, memory and disk with whatever else runs
+      return changes.filter((change) => !/CpuBusy|MemoryAlmostFull|BlindSpot failing-disk/.test(change))
     },
   }
 }

@@ -166,7 +166,7 @@ describe('the rules of services', () => {
     expect(() => load({ built_in_rules: { services: ['postgresql'] } })).toThrow(/no service postgresql.*postgres,/)
   })
 
-  it('leave the checksum as it is, so that a hive shares its work during an upgrade', () => {
+  it('leave the checksum as it is, so that the nodes of a hive agree during an upgrade', () => {
     const { loaded } = load({ built_in_rules: { services: ['nginx'] } })
     expect(withBuiltInRules({ ...loaded, groups: [] }).sharedChecksum).toBe(loaded.sharedChecksum)
   })
