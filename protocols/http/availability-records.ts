@@ -7,7 +7,7 @@ import {
   type OutageList,
   type TargetAvailability,
 } from './availability.ts'
-import { percentOfRatio } from './objectives.ts'
+import { percentOfRatio, type RequestObjective } from './objectives.ts'
 import { lengthMs } from '../../src/core/base/time/ranges.ts'
 import { printLocalIso } from '../../src/core/base/time/local-text.ts'
 
@@ -19,9 +19,13 @@ function recordsOf<Item>(items: readonly Item[], columns: Readonly<Record<string
   return [Object.keys(columns), ...rows]
 }
 
-export function reportRecords({ period, targets }: AvailabilityReport): string[][] {
+/** An objective for requests has the kind `requests`, and no durations. */
+export function reportRecords(
+  { period, targets }: AvailabilityReport,
+  objectives: readonly RequestObjective[],
+): string[][] {
   const time = (ms: number | null): Cell => ms && printLocalIso(ms, period.timezone)
-  return recordsOf<TargetAvailability>(targets, {
+  const records = recordsOf<TargetAvailability>(targets, {
     target: ({ name }) => name,
     job: ({ labels }) => labels['job'],
     kind: ({ kind }) => kind,
@@ -46,6 +50,24 @@ export function reportRecords({ period, targets }: AvailabilityReport): string[]
     budget_left_percent: ({ objective }) => objective?.remainingBudget && percentOfRatio(objective.remainingBudget),
     id: ({ id }) => id,
   })
+
+  for (const objective of objectives) {
+    const cells: Readonly<Record<string, Cell>> = {
+      target: objective.name,
+      kind: 'requests',
+      team: objective.team,
+      removed: objective.isRemoved,
+      period_start: time(period.startMs),
+      period_end: time(period.endMs),
+      data_start: time(objective.dataStartMs),
+      availability_percent: objective.successPercent,
+      objective_percent: objective.percent,
+      objective_met: objective.isMet,
+      budget_left_percent: objective.remainingBudget && percentOfRatio(objective.remainingBudget),
+    }
+    records.push(records[0]!.map((column) => String(cells[column] ?? '')))
+  }
+  return records
 }
 
 export function outageRecords({ period, target, outages }: OutageList): string[][] {

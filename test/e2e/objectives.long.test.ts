@@ -79,15 +79,8 @@ describe.skipIf(missing)(`objectives ${missing}`, { timeout: 300_000 }, () => {
   })
 
   it('pages for a check that keeps failing briefly, unless its outages page or are maintenance', async () => {
-    await promhive(
-      'silence',
-      'add',
-      'instance=maintained',
-      '--maintenance',
-      '--comment=update',
-      '--author=ann',
-      `--url=${url}`,
-    )
+    const silence = ['instance=maintained', '--maintenance', '--comment=update', '--author=ann']
+    await promhive('amtool', 'silence', 'add', ...silence, `--alertmanager.url=${url}/alertmanager`)
     for (let i = 0; i < 2; i++) {
       isShopUp = false
       await sleep(6_000)

@@ -8,12 +8,13 @@ import {
 } from '../../../protocols/http/availability.ts'
 import { outageRecords, reportRecords } from '../../../protocols/http/availability-records.ts'
 import { csvText } from '../../../protocols/http/csv.ts'
+import { objectivesPath, type ObjectiveList } from '../../../protocols/http/objectives.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { notesOf, outageTable, reportTable } from './tables.ts'
+import { notesOf, outageTable, reportTable, requestTable } from './tables.ts'
 
 export type ReportFlags = Readonly<{
   month?: string
@@ -33,11 +34,17 @@ export async function printReport(targets: readonly string[], flags: ReportFlags
   if (flags.outages === true) return printOutages(targets, flags, io)
 
   const report = await request<AvailabilityReport>(availabilityPath, targets, flags, io)
+  // Objectives for requests belong to no target
+  const { objectives } =
+    targets.length > 0 ? { objectives: [] } : await request<ObjectiveList>(objectivesPath, [], flags, io)
   const notes = notesOf(report, flags.team ?? [])
   if (flags.output === 'table')
-    return printLines([...reportTable(report), ...(notes.length > 0 ? ['', ...notes] : [])], io)
+    return printLines(
+      [...reportTable(report), ...requestTable(objectives, report.period), ...(notes.length > 0 ? ['', ...notes] : [])],
+      io,
+    )
 
-  io.write(flags.output === 'csv' ? csvText(reportRecords(report)) : jsonText(report))
+  io.write(flags.output === 'csv' ? csvText(reportRecords(report, objectives)) : jsonText({ ...report, objectives }))
   for (const note of notes) io.printError(oneLine(note))
 }
 

@@ -8,7 +8,7 @@ import {
   type ReportPeriod,
   type TargetAvailability,
 } from '../../../protocols/http/availability.ts'
-import { printBudget } from '../../../protocols/http/objectives.ts'
+import { printBudget, type RequestObjective } from '../../../protocols/http/objectives.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { lengthMs } from '../../core/base/time/ranges.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -60,6 +60,20 @@ export function reportTable({ period, targets }: AvailabilityReport): string[] {
       dataStartMs === null || dataStartMs === period.startMs ? '' : printLocalMinutes(dataStartMs, period.timezone),
   })
   return [`Availability ${periodText(period)}`, ...(table.length > 0 ? ['', ...table] : [])]
+}
+
+/** No lines if there are no objectives. */
+export function requestTable(objectives: readonly RequestObjective[], period: ReportPeriod): string[] {
+  const table = tableOf(objectives, {
+    REQUESTS: ({ name, isRemoved }) => (isRemoved ? `${name} (removed)` : name),
+    TEAM: ({ team }) => team,
+    SUCCEEDED: ({ successPercent }) => printPercent(successPercent),
+    OBJECTIVE: ({ percent, isMet }) => `${percent} %${isMet === false ? ', missed' : ''}`,
+    BUDGET: ({ remainingBudget }) => printBudget(remainingBudget),
+    'DATA FROM': ({ dataStartMs }) =>
+      dataStartMs === null || dataStartMs === period.startMs ? '' : printLocalMinutes(dataStartMs, period.timezone),
+  })
+  return table.length > 0 ? ['', ...table] : []
 }
 
 /** Adds the labels in which targets of one name differ. */

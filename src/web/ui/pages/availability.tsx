@@ -10,6 +10,7 @@ import {
 import { reportRecords } from '../../../../protocols/http/availability-records.ts'
 import { csvText } from '../../../../protocols/http/csv.ts'
 import { manualLink } from '../../../../protocols/http/manual.ts'
+import type { RequestObjective } from '../../../../protocols/http/objectives.ts'
 import { distinctionsOf, kindNames, minuteText, worstFirst } from '../availability/texts.ts'
 import { download } from '../browser/download.ts'
 import { Button, LinkButton } from '../design/button.tsx'
@@ -24,7 +25,7 @@ import { matches } from '../text.ts'
 import { Legend } from './availability/daily-bars.tsx'
 import { PeriodChoice, periodTitle, usePeriod, type Period } from './availability/period.tsx'
 import { HistoryNotices, Totals } from './availability/report-summary.tsx'
-import { RequestObjectives } from './availability/request-objectives.tsx'
+import { RequestObjectives, useRequestObjectives } from './availability/request-objectives.tsx'
 import { TargetTable } from './availability/target-table.tsx'
 
 const sections: readonly Readonly<{ title: string; kinds: readonly ReportedKind[] }>[] = [
@@ -42,6 +43,7 @@ export default function AvailabilityPage() {
     parameters: { ...period, team: team ?? [] },
     everyMs: 60_000,
   })
+  const objectives = useRequestObjectives(period, team, search)
   const report = loaded.answer?.data
   const targets = report?.targets ?? []
   const distinctions = useMemo(() => distinctionsOf(targets), [report])
@@ -60,7 +62,7 @@ export default function AvailabilityPage() {
         <Button
           icon={Download}
           disabled={report === undefined}
-          onClick={() => downloadCsv({ ...report!, targets: found })}
+          onClick={() => downloadCsv({ ...report!, targets: found }, objectives.shown)}
         >
           CSV
         </Button>
@@ -84,7 +86,9 @@ export default function AvailabilityPage() {
       </div>
       {report && <HistoryNotices report={report} />}
       <Totals targets={shown} />
-      {isReliable(loaded) && shown.length === 0 && <NoTargets isFiltered={team !== null || targets.length > 0} />}
+      {isReliable(loaded) && shown.length + objectives.shown.length === 0 && (
+        <NoTargets isFiltered={team !== null || targets.length > 0} />
+      )}
       {sections.map(({ title, kinds }) => {
         const ofKinds = shown.filter(({ kind }) => kinds.includes(kind))
         return (
@@ -99,7 +103,7 @@ export default function AvailabilityPage() {
           )
         )
       })}
-      <RequestObjectives {...{ period, team, search }} />
+      <RequestObjectives {...objectives} />
       {shown.length > 0 && (
         <>
           <Legend />
@@ -116,9 +120,9 @@ export default function AvailabilityPage() {
   )
 }
 
-function downloadCsv(report: AvailabilityReport): void {
+function downloadCsv(report: AvailabilityReport, objectives: readonly RequestObjective[]): void {
   const name = `availability-${report.days[0]!.date}-to-${report.days.at(-1)!.date}.csv`
-  download(csvText(reportRecords(report)), 'text/csv', name)
+  download(csvText(reportRecords(report, objectives)), 'text/csv', name)
 }
 
 const searchedText = ({ name, kind, labels }: ReportedTarget): string =>

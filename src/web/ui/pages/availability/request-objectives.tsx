@@ -22,18 +22,23 @@ import type { Period } from './period.tsx'
 import styles from './request-objectives.module.css'
 import { Budget } from './target-table.tsx'
 
-type Props = Readonly<{ period: Period; team: Team; search: string }>
+type FoundObjectives = Readonly<{ shown: readonly RequestObjective[]; periodStartMs: number; reload: () => void }>
 
-export function RequestObjectives({ period, team, search }: Props) {
-  const flags = useFlags()
-  // The objective whose dialog is open; a null `source` is a new one
-  const [edited, setEdited] = useState<Readonly<{ source: ObjectiveSource | null }> | null>(null)
+/** The page loads them, because its CSV file has them too. */
+export function useRequestObjectives(period: Period, team: Team, search: string): FoundObjectives {
   const loaded = useApi<ObjectiveList>(objectivesPath.slice(1), {
     parameters: { ...period, team: team ?? [] },
     everyMs: 60_000,
   })
   const list = loaded.answer?.data
   const shown = (list?.objectives ?? []).filter(({ labels }) => matches(search, Object.values(labels).join(' ')))
+  return { shown, periodStartMs: list?.period.startMs ?? 0, reload: loaded.again }
+}
+
+export function RequestObjectives({ shown, periodStartMs, reload }: FoundObjectives) {
+  const flags = useFlags()
+  // The objective whose dialog is open; a null `source` is a new one
+  const [edited, setEdited] = useState<Readonly<{ source: ObjectiveSource | null }> | null>(null)
 
   return (
     <>
@@ -46,7 +51,7 @@ export function RequestObjectives({ period, team, search }: Props) {
                 <small>{aboutText(objective)}</small>
               </th>
               <td class="number">
-                <Figure of={objective} periodStartMs={list!.period.startMs} />
+                <Figure of={objective} periodStartMs={periodStartMs} />
               </td>
               <td>
                 <Budget {...objective} />
@@ -62,7 +67,7 @@ export function RequestObjectives({ period, team, search }: Props) {
           </Button>
         </p>
       )}
-      {edited && <ObjectiveDialog source={edited.source} changed={loaded.again} close={() => setEdited(null)} />}
+      {edited && <ObjectiveDialog source={edited.source} changed={reload} close={() => setEdited(null)} />}
     </>
   )
 }
