@@ -189,7 +189,7 @@ describe.skipIf(missing !== '')(`a status page ${missing}`, { timeout: 180_000 }
       await fetch(`${url}/api/v1/series?match[]={__name__=~"up|ALERTS|promhive_check_.*"}`)
     ).json()
     const labelValues = series.flatMap(({ __name__, ...labels }) => Object.values(labels))
-    expect(labelValues).toEqual(expect.arrayContaining(['private-team', 'private-name', 'SiteDown', 'HTTP status 503']))
+    expect(labelValues).toEqual(expect.arrayContaining(['private-team', 'private-name', 'SiteDown', 'status 503']))
     // Some labels are words that every status page has, such as `http`
     const anyPage = JSON.stringify(pageFiles(brokenStatus(Date.now())))
     const telling = [...labelValues, hostname()].filter(
