@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { checkDraft, mayChangeInPlace } from '../../../../src/alerting/alertmanager/silence-rules.ts'
 
 const matching = (kind, value, name = 'job') => ({ matcherSets: [[{ name, kind, value }]] })
-const silence = { ...matching('=', 'a'), startsAtMs: 10_500, endsAtMs: 20_000 }
+const silence = { ...matching('=', 'a'), startsAtMs: 10_500, endsAtMs: 20_000, annotations: {} }
 const check = (change, draft = { ...silence, ...change }) => checkDraft(draft, draft.startsAtMs, (name) => name !== '')
 
 it.each([
