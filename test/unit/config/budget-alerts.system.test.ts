@@ -1,7 +1,8 @@
-// Which messages a check with an objective sends for generated histories. docs/reference/objectives.md lists them.
+// Which messages a check with an objective sends for generated histories. LONG=1 runs all of them.
 import { expect, it } from 'vitest'
 import { printObjectiveMetrics } from '../../../src/ingest/checks/objective-metrics.ts'
 import { printCheckMetrics } from '../../../src/ingest/checks/result.ts'
+import { isLong } from '../../support/long-tests.ts'
 import { watch, type Target } from '../../support/paging/outages.ts'
 
 const fast = 'DowntimeBudgetBurnsFast'
@@ -109,7 +110,7 @@ const table: Record<string, Row> = {
   'low-severity': { history: twice, labels: { __promhive_severity__: 'warning' }, pages: [fast] },
 }
 
-it.for([
+it.runIf(isLong).for([
   { event: 'undisturbed', restartsAt: [] },
   { event: 'with restarts', restartsAt: [100, 700] },
 ])('an outage pages once, and repeated short failures page for the budget: $event', async ({ restartsAt }) => {
@@ -131,12 +132,12 @@ it.for([
   expect(messages['low-severity'][0].labels.severity).toBe('warning')
 })
 
-it('a hive sends the same', async () => {
+it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])('an outage and two reboots page once each: %o', async ({ isHive }) => {
   const { outage, 'two-reboots': reboots } = table
-  await check({ outage, reboots }, { rules: ['SiteDown', fast, slow], minutes: 22, isHive: true })
+  await check({ outage, reboots }, { rules: ['SiteDown', fast, slow], minutes: 22, isHive })
 })
 
-it('the budget pages for a long outage if no other rule does, and resolves afterwards', async () => {
+it.runIf(isLong)('the budget pages for a long outage if no other rule does, and resolves afterwards', async () => {
   const outage = { history: down(10), pages: [fast], firstAt: [300, 350] }
   const messages = await check({ outage }, { rules: [fast, slow], minutes: 60 })
   expect(messages.outage.map(({ status }) => status)).toEqual(['firing', 'resolved'])
