@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { flagsByTopic } from '../../src/config/help/flag-help.ts'
 import { checkAnnotation } from '../../src/alerting/rules/selectors/needs.ts'
 import { withoutJoinedLabels } from '../../src/config/built-in-rules/outage.ts'
+import { waitsLabel } from '../../src/config/objectives/burn-rates.ts'
 import { targetDownAnnotation } from '../../src/core/model/alerts/outage.ts'
 import { metricSources } from '../reference/declared-metrics.ts'
 import { servers } from '../reference/flag-pages.ts'
@@ -32,10 +33,11 @@ it('lists every metric of ours that the sources or the shipped alerts name', () 
   const inSources = metricSources().flatMap(({ text }) => text.match(quotedMetricName) ?? [])
   const withoutLabelValues = read('docs/reference/alerts.md').replace(/".*?"/g, '')
   const inAlerts = withoutLabelValues.match(/\b(promhive|nodejs)_\w+/g)
-  const notMetrics = new Set([checkAnnotation, targetDownAnnotation, ...Object.keys(withoutJoinedLabels)])
+  const notMetrics = new Set([checkAnnotation, targetDownAnnotation, waitsLabel, ...Object.keys(withoutJoinedLabels)])
   const names = [...inSources, ...inAlerts].filter((name) => !notMetrics.has(name))
   // The metrics of checks belong to their targets, and not to the server
-  const page = read('docs/reference/metrics.md') + read('docs/reference/checks.md')
+  const page =
+    read('docs/reference/metrics.md') + read('docs/reference/checks.md') + read('docs/reference/objectives.md')
 
   expect(names.length).toBeGreaterThan(80)
   expect(names.filter((name) => !page.includes(`| \`${name}\` |`))).toEqual([])
