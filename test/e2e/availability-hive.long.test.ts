@@ -61,7 +61,7 @@ it.skipIf(natsMissing)(
 
     // Each node lacks a shard
     await hive.servers.b.stop('SIGKILL')
-    await expect(expectReport(hive.servers.c.url, expected)).rejects.toThrow(/^503 cannot report availability: .*shard/)
+    await expect(expectReport(hive.servers.c.url, expected)).rejects.toThrow(/^500 cannot report availability: .*shard/)
   },
   600_000,
 )

@@ -17,7 +17,7 @@ export const availability: ApiTopic = {
   title: 'Availability',
   description:
     'A period is a `month`, a number of `days`, or `since` and `until`. Times are in milliseconds. A request fails ' +
-    'with status 503 if samples are known to be missing.',
+    'with status 500 if samples are known to be missing.',
   guide: 'availability.md',
   operations: [
     {
