@@ -1,6 +1,6 @@
 // Reports of a hive about months of generated history, beside a plain loop over the checks.
 import { execFile } from 'node:child_process'
-import { readdirSync } from 'node:fs'
+import { readdirSync, renameSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { generateHistory, writeBlocks } from '../support/availability/generated-history.ts'
@@ -23,10 +23,10 @@ it.skipIf(natsMissing)(
     await Promise.all([hive.start('b'), hive.start('c')])
     await hive.settled()
 
-    const { dataDirectory } = hive.homes.a
-    const before = new Set(readdirSync(dataDirectory))
-    writeBlocks(dataDirectory, history)
-    const blocks = new Set(readdirSync(dataDirectory).filter((name) => /^\w{26}$/.test(name))).difference(before)
+    const { path, dataDirectory } = hive.homes.a
+    writeBlocks(`${path}/blocks`, history)
+    const blocks = new Set(readdirSync(`${path}/blocks`))
+    for (const name of blocks) renameSync(`${path}/blocks/${name}`, `${dataDirectory}/${name}`)
     await until(
       'the blocks are imported',
       () => blocks.isDisjointFrom(new Set(readdirSync(dataDirectory))),

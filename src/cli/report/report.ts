@@ -82,9 +82,15 @@ async function request<T>(path: string, targets: readonly string[], flags: Repor
     toolPorts.http,
     io,
   )
-  const { data, warnings } = await client.request('GET', path, parameters, timeoutMs)
+  const { data, warnings } = await client.request('GET', path, parameters, timeoutMs).catch(throwServerMessage)
   for (const warning of warnings) io.printError(`Warning: ${oneLine(warning)}`)
   return data as T
+}
+
+/** The messages of these routes are written for users, and need no type of error before them. */
+function throwServerMessage(thrown: unknown): never {
+  const message = thrown instanceof PromhiveError ? thrown.detail['error'] : undefined
+  throw typeof message === 'string' ? new PromhiveError('UNAVAILABLE', message) : thrown
 }
 
 const jsonText = (data: unknown): string => `${JSON.stringify(data, null, 2)}\n`
