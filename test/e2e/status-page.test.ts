@@ -71,13 +71,11 @@ describe.skipIf(missing !== '')(`a status page ${missing}`, { timeout: 180_000 }
     publicUrl = `http://127.0.0.1:${await freePort()}`
     mkdirSync(cwd)
     await promhive(
-      ...[
-        'init',
-        `--webhook=${siteUrl}/private-hook`,
-        '--interval=2s',
-        '--down-after=1s',
-        `--ports=${site.address().port}`,
-      ],
+      'init',
+      `--webhook=${siteUrl}/private-hook`,
+      '--interval=2s',
+      '--down-after=1s',
+      `--ports=${site.address().port}`,
       `--web.listen-address=${new URL(url).host}`,
       `--alertmanager.web.listen-address=127.0.0.1:${await freePort()}`,
     )

@@ -41,8 +41,14 @@ export const isServiceId = (id: string): boolean => /^[a-z\d][a-z\d-]{0,60}$/.te
 const versioned = { id: text, version: count, isRemoved: flag }
 const settingsShape = object({
   ...versioned,
-  ...{ title: text, link: text, logo: text, timezone: text, feedId: text },
-  ...{ listen: text, directory: text, bucket: flag },
+  title: text,
+  link: text,
+  logo: text,
+  timezone: text,
+  feedId: text,
+  listen: text,
+  directory: text,
+  bucket: flag,
 })
 const serviceShape = object({
   ...versioned,

@@ -32,7 +32,9 @@ function newNode(seed = 1) {
   const records = open()
   const deps = { nowMs: () => clock.nowMs(), newId: () => randomId(random), targets: () => lookupOf(targetNamed('a')) }
   return {
-    ...{ clock, records, open },
+    clock,
+    records,
+    open,
     notes: new Notes(records.updates, deps),
     services: new Services(records.services, deps),
     settings: new PageSettings(records.settings, deps),

@@ -18,7 +18,8 @@ function newWorld() {
   const disk = simulatedDisk(simulatedRandom(1))
   const { nodes } = openStatusPageRecords('/data', { clock, disk, logger: silentLogger })
   const world = {
-    ...{ clock, disk },
+    clock,
+    disk,
     destinations: { listen: '', directory: '/www', bucket: false },
     services: [{ id: 'shop', name: 'Shop', state: 'up', history: null }],
     liveNodes: [] as number[],
@@ -37,11 +38,17 @@ function newWorld() {
         return new StoredPage({ ...folder, write })
       }
       const publisher = new Publisher({
-        ...{ open, nodes, clock, logger: silentLogger, onResult() {} },
+        open,
+        nodes,
+        clock,
+        logger: silentLogger,
+        onResult() {},
         observe: async () => ({ ...base, checkedMs: clock.nowMs(), services: world.services }),
         destinations: () => world.destinations,
         standing: () => ({
-          ...{ node, isMember: true, isInMinority: false },
+          node,
+          isMember: true,
+          isInMinority: false,
           liveNodes: world.liveNodes.filter((other) => other !== node),
         }),
       })

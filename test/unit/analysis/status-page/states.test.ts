@@ -6,9 +6,9 @@ const target = { intervalMs: 60_000, timeoutMs: 10_000 }
 /** A character for each minute up to now: a success, a failure (x), the end of the series ($) or no sample (_). */
 function seriesOf(minutes: string) {
   const values = { '.': 1, x: 0, $: NaN }
-  const samples = [...minutes].flatMap((char, index) =>
-    char === '_' ? [] : [[(index + 1 - minutes.length) * 60_000, values[char]]],
-  )
+  const samples = minutes
+    .split('')
+    .flatMap((char, index) => (char === '_' ? [] : [[(index + 1 - minutes.length) * 60_000, values[char]]]))
   return { times: Float64Array.from(samples, ([ms]) => ms), values: Float64Array.from(samples, ([, value]) => value) }
 }
 
