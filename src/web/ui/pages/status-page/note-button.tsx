@@ -5,7 +5,7 @@ import type { StatusPageSetup } from '../../../../../protocols/http/status-page.
 import { Button } from '../../design/button.tsx'
 import { isTrial } from '../../navigation/address.ts'
 import { isTenant, may } from '../../server/caller.ts'
-import { useApiState } from '../../server/load.ts'
+import { useApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'
 import { NoteDialog } from './note-dialog.tsx'
 import { setupApi } from './requests.ts'
@@ -13,7 +13,7 @@ import { setupApi } from './requests.ts'
 /** Shows nothing unless the page is public. */
 export function NoteButton({ labels }: { labels: LabelSet }) {
   const [isOpen, setOpen] = useState(false)
-  const { answer, again } = useApiState<StatusPageSetup>(setupApi, {
+  const { answer, again } = useApi<StatusPageSetup>(setupApi, {
     isEnabled: may('silence') && !isTenant && !isTrial,
   })
   const setup = answer?.data
