@@ -2,6 +2,7 @@
 import { Help, type Command } from 'commander'
 import { addCommand, listCommand, removeCommand, rulesCommand } from '../../src/cli/add/command.ts'
 import { backupCommand, restoreCommand } from '../../src/cli/backup/command.ts'
+import { statusPageCommand } from '../../src/cli/status-page/command.ts'
 import { userCommand } from '../../src/cli/user/command.ts'
 import { checkCommand, dismissCommand, statusCommand } from '../../src/cli/status/command.ts'
 import { commandLine as amtoolCommands } from '../../src/cli/amtool/main.ts'
@@ -42,6 +43,7 @@ export function toolEntries(): Readonly<{ single: readonly Entry[]; families: re
     remove: removeCommand(io),
     list: listCommand(io),
     rules: rulesCommand(io),
+    'status-page': statusPageCommand(io, ended),
     user: userCommand(io),
     maintenance: maintenanceCommand(io),
     status: statusCommand(io),

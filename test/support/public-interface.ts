@@ -113,6 +113,7 @@ export async function publicInterface(root) {
   if (has('src/cli/add')) commands.push('remove')
   if (has('src/cli/backup')) commands.push('backup', 'restore')
   if (has('src/cli/report')) commands.push('report')
+  if (has('src/cli/status-page')) commands.push('status-page')
   if (has('src/cli/user')) commands.push('user')
   if (has('src/cli/status')) commands.push('list', 'status', 'check')
   if (has('src/cli/status/dismiss.ts')) commands.push('dismiss')
