@@ -80,7 +80,7 @@ function indexPage(single: readonly Entry[], families: readonly Entry[]): Files 
   // A command of `promhive --help` that is not described here gets a broken link, which test/tidy reports
   const usage = /const usage = `(.*?)\n`/s.exec(read('src/cli/program.js'))![1]!.replaceAll('\\`', '`')
   const withPage = [...servers.map(({ name }) => name), ...families.map(({ path }) => path)]
-  const overview = Array.from(usage.matchAll(/^ {2}(\w+) +(.*)/gm), ([, name, purpose]) => ({
+  const overview = Array.from(usage.matchAll(/^ {2}([\w-]+) +(.*)/gm), ([, name, purpose]) => ({
     command: `[${code(name!)}](${withPage.includes(name!) ? `${name}.md` : anchorOf(name!)})`,
     purpose: fromPlainText(purpose!),
   }))
