@@ -32,10 +32,10 @@ rows:
           replicas: |
             count(pg_stat_replication_pg_current_wal_lsn_bytes{instance="$instance"})
             or 0 * max(pg_up{instance="$instance"} == 1)
-      - title: Transaction ids used
+      - title: Wraparound
         description: >-
-          Writes stop at 100%. The exporter reports this only with --collector.database_wraparound. Without it, no alert
-          warns of a wraparound: see "Databases" in the manual.
+          The used share of transaction ids. Writes stop at 100%. The exporter reports this only with
+          --collector.database_wraparound. Without it, no alert warns: see "Databases" in the manual.
         kind: stat
         unit: percentunit
         valueTexts: { '-1': not collected }
@@ -59,8 +59,8 @@ rows:
         isStacked: true
         colors: { active: green, idle: blue, idle in transaction: orange }
         queries:
-          '{{state}}': sum by (state) (pg_stat_activity_count{instance="$instance", state=~"active|idle"})
           idle in transaction: sum(pg_stat_activity_count{instance="$instance", state=~"idle in transaction.*"})
+          '{{state}}': sum by (state) (pg_stat_activity_count{instance="$instance", state=~"active|idle"})
       - title: Transactions
         unit: ops
         colors: { committed: green, rolled back: orange, deadlocks: red }

@@ -69,7 +69,7 @@ groups:
           runbook: runbook-databases#connections-are-nearly-used-up
 
       # The link is also down while a replica copies and loads the data. That may take 30 minutes, which ends the wait
-      # for a copy that begins again and again.
+      # for a copy that begins again and again. A replica that is refused also reports a copy, but only for moments.
       #
       # A primary of the job that is down has its own alert. Meanwhile, none begins for a replica.
       - alert: RedisReplicationBroken
@@ -78,7 +78,7 @@ groups:
             redis_master_link_up == 0
             unless (
               (
-                redis_master_sync_in_progress == 1
+                min_over_time(redis_master_sync_in_progress[2m]) == 1
                 or redis_master_link_up and on (job, instance) redis_loading_dump_file == 1
               )
               unless (max_over_time(redis_master_link_up[30m]) == 0 and redis_master_link_up offset 30m)

@@ -65,6 +65,8 @@ tests:
     input_series:
       - { series: 'redis_up{job="a", instance="refused"}', values: 1x40 }
       - { series: 'redis_master_link_up{job="a", instance="refused", master_host="p"}', values: 1 0x9 1x30 }
+      - series: redis_master_sync_in_progress{job="a", instance="refused", master_host="p"}
+        values: 0 0 1 0 0 1 0 1 0 0 1 0x29
       - { series: 'redis_up{job="a", instance="unrelated"}', values: 1 0x39 }
       - { series: 'redis_connected_slaves{job="a", instance="unrelated"}', values: 0 stale }
       - { series: 'redis_master_link_up{job="b", instance="copying", master_host="p"}', values: '0x40' }
