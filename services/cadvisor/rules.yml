@@ -14,7 +14,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A process of the container {{ $labels.name }} on {{ $labels.instance }} was killed for lack of memory'
+          summary: >-
+            A process of the container {{ $labels.name }} on {{ $labels.instance }} was killed for lack of memory
           runbook: runbook-services#a-container-was-killed-for-memory
 
       # The label counts only the restarts by a restart policy, and none by a person or a deployment

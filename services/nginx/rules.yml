@@ -2,7 +2,8 @@
 groups:
   - name: nginx
     rules:
-      # The difference of two rates would not be exactly 0. If the exporter's connections are dropped too, NginxDown fires
+      # The difference of two rates would not be exactly 0. If the exporter's connections are dropped too,
+      # NginxDown fires
       - alert: NginxDroppingConnections
         expr: |
           nginx_connections_accepted - nginx_connections_handled

@@ -17,7 +17,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.mountpoint }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its inodes'
+          summary: >-
+            {{ $labels.mountpoint }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its inodes
           runbook: runbook-services#inodes-are-running-out
 
       # The average leaves out a file system that is usually read-only, and was writable only for an update
@@ -42,7 +43,9 @@ groups:
         expr: |
           node_md_disks_required - ignoring (state) node_md_disks{state="active"} > 0
           or max without (state, zpool) (
-            label_replace(node_zfs_zpool_state{state=~"degraded|faulted|suspended"} == 1, "device", "$1", "zpool", "(.+)")
+            label_replace(
+              node_zfs_zpool_state{state=~"degraded|faulted|suspended"} == 1, "device", "$1", "zpool", "(.+)"
+            )
           )
         for: 5m
         labels:
@@ -51,8 +54,8 @@ groups:
           summary: 'The RAID {{ $labels.device }} on {{ $labels.instance }} is degraded'
           runbook: runbook-services#a-raid-is-degraded
 
-      # Many machines have a unit that has always failed, such as one for hardware that they lack. A new attempt to start
-      # continues the alert. A unit that is named like a job which is down on its machine has paged already
+      # Many machines have a unit that has always failed, such as one for hardware that they lack. A new attempt to
+      # start continues the alert. A unit that is named like a job which is down on its machine has paged already
       - alert: SystemdUnitFailed
         expr: |
           max without (state, type) (

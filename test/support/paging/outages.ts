@@ -15,7 +15,13 @@ export type Target = {
 }
 /** `seconds` since `begin`. */
 export type Message = { status: string; seconds: number; summary: string; labels: Record<string, string> }
-type Options = { rules: readonly string[]; downAfterMs?: number; isHive?: boolean; flags?: readonly string[] }
+type Options = {
+  rules: readonly string[]
+  services?: readonly string[]
+  downAfterMs?: number
+  isHive?: boolean
+  flags?: readonly string[]
+}
 
 const alertmanagerText = JSON.stringify({
   route: {
@@ -47,6 +53,7 @@ export function watch(targets: Record<string, Target>, options: Options) {
     const main = {
       global: { scrape_interval: '15s', scrape_timeout: '2s', evaluation_interval: '15s' },
       rule_files: ['/rules.yml'],
+      built_in_rules: { services: options.services },
       scrape_configs: [{ job_name: 'node', static_configs }],
     }
     const files = { '/prometheus.yml': JSON.stringify(main), '/rules.yml': JSON.stringify(parse(ruleText)) }

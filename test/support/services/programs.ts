@@ -66,7 +66,8 @@ const visitors = `setInterval(() => {
 /** Opens connections that never complete a request. */
 const idlers = `import { connect } from 'node:net'
 const [port, count] = process.argv.slice(2).map(Number)
-const open = () => connect(port, '127.0.0.1').on('error', () => {}).on('close', () => setTimeout(open, 1000)).resume().write('GET')
+const open = () =>
+  connect(port, '127.0.0.1').on('error', () => {}).on('close', () => setTimeout(open, 1000)).resume().write('GET')
 for (let i = 0; i < count; i++) open()
 `
 
