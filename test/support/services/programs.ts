@@ -71,13 +71,26 @@ const open = () =>
 for (let i = 0; i < count; i++) open()
 `
 
-/** Opens more connections than nginx has, every 20 seconds and only briefly, so that its exporter gets through. */
-const bursts = `import { connect } from 'node:net'
-setInterval(() => {
-  const sockets = Array.from({ length: 100 }, () => connect(8000, '127.0.0.1').on('error', () => {}))
-  for (const socket of sockets) socket.write('GET')
-  setTimeout(() => sockets.forEach((socket) => socket.destroy()), 300)
-}, 20_000)
+/**
+ * Opens more connections than nginx has, now and then and only briefly, so that its exporter gets through. They come
+ * one by one, because nginx makes room by closing those of which it has read nothing yet.
+ */
+const bursts = `import { once } from 'node:events'
+import { connect } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+for (;;) {
+  const sockets = []
+  let isDropped = false
+  while (!isDropped && sockets.length < 100) {
+    const socket = connect(8000, '127.0.0.1').on('close', () => (isDropped = true)).on('error', () => {}).resume()
+    sockets.push(socket)
+    await once(socket, 'connect').catch(() => {})
+    socket.write('GET')
+    await sleep(5)
+  }
+  for (const socket of sockets) socket.destroy()
+  await sleep(31_000)
+}
 `
 
 /**
