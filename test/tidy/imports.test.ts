@@ -88,6 +88,8 @@ it('only the composition root names adapters', () => {
       ) &&
       // Only an encoding, which the check for newer formats reads
       imported !== 'cluster/embedded/log-format.ts' &&
+      // Files that come with the program are as constant as its code
+      imported !== 'src/core/ports/node/files/shipped-files.ts' &&
       // Tools read the log of a single server from its files
       path !== 'src/storage/offline/head.ts' &&
       // A backtest runs an Alertmanager on a simulated clock

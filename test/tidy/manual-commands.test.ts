@@ -35,12 +35,14 @@ const otherFlags = {
   'docs/install.md': ['--nats-server', '--global'],
   'docs/kubernetes.md': ['--reset-then-reuse-values', '--reuse-values', '--atomic', '--rollback-on-failure'],
   'docs/migration.md': ['--storage.path', '--storage.tsdb.allow-overlapping-blocks'],
+  'docs/services.md': ['--collector.systemd'],
   'docs/trial.md': ['--network'],
   'docs/reference/checks.md': ['--sysctl'],
   'docs/reference/client.md': ['--web.telemetry-path'],
   'docs/reference/command-line.md': ['--help-man'],
   'docs/reference/configuration.md': ['--max-semi-space-size'],
   'docs/reference/kubernetes.md': ['--collector.systemd'],
+  'docs/reference/services.md': ['--store_container_labels', '--whitelisted_container_labels'],
   'docs/reference/storage.md': ['--storage.tsdb.use-lockfile'],
 }
 

@@ -52,7 +52,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   const loadLibrary = onFirstUse(async () => {
     const [{ DashboardLibrary: Library }, { builtInDashboards }] = await Promise.all([
       import('../../web/dashboards/library.ts'),
-      import('./built-in-dashboards.ts'),
+      import('../built-in-dashboards.ts'),
     ])
     const sources = [tenantFiles(documents.store('dashboards')), saved.files, provisionedFiles, configMaps()]
     const library = new Library(
