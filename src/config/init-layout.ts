@@ -26,6 +26,10 @@ export const sitesJob = 'sites'
 /** The file with the secrets of a check has this in place of the `.yml` of the check's own file. */
 export const secretSuffix = '.secret'
 
+/** Beside alertmanager.yml: the directory with its secrets, which also have `secretSuffix`, and its templates. */
+export const secretsDirectory = 'secrets'
+export const messagesFile = 'messages.tmpl'
+
 /** A node writes its name to this file in each target directory, once it shares the directory with its hive. */
 export const sharedMarker = '.shared'
 /** A file beside `sharedMarker` with the node's former names, one on each line. Older target files still use them. */
@@ -43,6 +47,10 @@ export const resultSuffix = '.result'
 /** The files with the passwords of the users, and with their rights. */
 export const webFileName = 'web.yml'
 export const accessFileName = 'access.yml'
+/** The password with which the server scrapes itself. */
+export const selfScrapePasswordFile = 'promhive.password'
+/** The private variables of the service. */
+export const variablesFileName = 'variables.env'
 
 /** Where `promhive export` writes by default, beside the configuration. */
 export const exportDirectory = 'exported'

@@ -6,6 +6,7 @@
 // one version, because a rule may need its route.
 import type { SharedChanges, SharedFile } from '../../protocols/bus/shared-changes.ts'
 import { sha256Hex } from '../core/base/digests.ts'
+import { isSecretFile } from './alertmanager/secret-files.ts'
 import { hasOvertakenUser, mergeUsers, missingUsers } from './shared-users.ts'
 
 /** `before` is null for a new file. */
@@ -39,7 +40,15 @@ export function withFiles(changes: SharedChanges, written: readonly WrittenFile[
     const edits = [...earlier, { version, replaced: digestOfText(before) }].slice(-editsMax)
     files.set(path, { path, text, isSecret, edits })
   }
-  return { ...changes, files: [...files.values()] }
+  return { ...changes, files: withoutUnusedSecrets([...files.values()]) }
+}
+
+/** The secret of a removed channel must not stay in the record, nor reach a node that returns. */
+function withoutUnusedSecrets(files: readonly SharedFile[]): SharedFile[] {
+  return files.filter(({ path }) => {
+    const reference = path.split('/').slice(-2).join('/')
+    return !isSecretFile(reference) || files.some(({ text }) => text.includes(reference))
+  })
 }
 
 export function mergeChanges(local: SharedChanges, remote: SharedChanges): SharedChanges {

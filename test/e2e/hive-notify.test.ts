@@ -1,5 +1,5 @@
 // `promhive notify` on one node of a hive changes the channels of all.
-import { appendFileSync, copyFileSync, statSync } from 'node:fs'
+import { appendFileSync, copyFileSync, readdirSync, statSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { InitHive } from '../support/hive/init-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
@@ -43,4 +43,18 @@ it.skipIf(natsMissing !== '')(`all nodes get a channel ${natsMissing}`, { timeou
   for (const file of ['alertmanager.yml', 'rules/heartbeat.yml'])
     expect(hive.read('b', file)).toBe(hive.read('a', file))
   expect(await loadedChannels('b')).toBe(5)
+
+  // The secrets come and go with their channels
+  expect(await hive.run('a', 'notify add --no-test --slack=http://127.0.0.1:1/shop --team=shop')).toContain(
+    'nodes: a, b.',
+  )
+  const secretsOf = (name: string) =>
+    readdirSync(hive.path(name, 'secrets')).map((file) => [
+      file,
+      statSync(hive.path(name, `secrets/${file}`)).mode & 0o777,
+    ])
+  expect([secretsOf('b').length, secretsOf('b')]).toEqual([6, secretsOf('a')])
+  expect(await hive.run('b', 'notify remove slack --team=shop')).toContain('nodes: a, b.')
+  expect([secretsOf('a').length, secretsOf('a')]).toEqual([5, secretsOf('b')])
+  expect(hive.read('a', 'shared-changes.json')).not.toContain('/shop')
 })

@@ -61,8 +61,9 @@ describe.skipIf(!process.env['DEBIAN_ROOT'])(
 
       expect(await second.shell('promhive cluster pull first --yes')).toContain('is the same as on first')
       const modes =
-        'cd /etc/promhive; stat -c "%U:%G %a" web.yml access.yml alertmanager.yml shared-changes.json | uniq'
+        'cd /etc/promhive; stat -c "%U:%G %a" web.yml access.yml alertmanager.yml secrets/* shared-changes.json | uniq'
       for (const machine of [first, second]) expect(await machine.shell(modes)).toBe('root:promhive 640\n')
+      expect(await second.shell('cat /etc/promhive/.gitignore')).toContain('/secrets/')
       expect(await Promise.all([first, second].map(processOf))).toEqual(before)
     })
 

@@ -39,7 +39,8 @@ describe.skipIf(!process.env['DEBIAN_ROOT'])(
     afterAll(() => Promise.all([machine?.powerOff(), pager?.stop()]))
 
     it('fails a reload that needs a new variable, and warns of a public secret', async () => {
-      await shell("echo KEY=hunter2 >> promhive.env; sed -i 's|/first|/${env:KEY}|' alertmanager.yml")
+      await shell('echo KEY=hunter2 >> promhive.env')
+      await shell(`sed -i 's|url_file: .*|url: http://${pager.address}/\${env:KEY}|' alertmanager.yml`)
       await expectFailedReload(/KEY is not set[^]*restart the server/)
       expect(await check()).toMatch(/every user can read KEY in[^]*current value of KEY,/)
     })

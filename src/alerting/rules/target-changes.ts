@@ -1,7 +1,7 @@
 // Finds what users have done to the targets that the labels of an alert name: renamed them, given them another
-// team or severity, or removed them. A target's name is its `instance`, `machine` and `job`. An alert may have only some
-// of these labels, and the first one that it has decides which targets are candidates. The team is no part of the name,
-// because many rules and metrics set that label themselves.
+// team or severity, or removed them. A target's name is its `instance`, `machine` and `job`. An alert may have only
+// some of these labels, and the first one that it has decides which targets are candidates. The team is no part of the
+// name, because many rules and metrics set that label themselves.
 import { overrideLabels, mergePairs } from '../../core/model/label-changes.ts'
 import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import { formerNamesOf, formerTeamsOf } from '../../core/model/targets/former-names.ts'

@@ -13,6 +13,7 @@ import {
   tryTarget,
 } from '../../server/targets/mod.ts'
 import type { SavedTarget, SetupChange, TargetContext, TargetRequest, Trial } from '../../server/targets/mod.ts'
+import { ignoreAlso } from '../git/ignore-file.ts'
 import { describeDisks } from '../init/exporters.ts'
 import { listenerUrl } from '../init/local-service.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -69,6 +70,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   const savedTargets = replace
     ? await changeTargets(replacements, context, { isWholeMachine })
     : await saveNew(trial, context)
+  ignoreAlso(installation.directory, [passwordFile, headersFile, flags['proxy.passwordFile']])
   const setupChanges = savedTargets.flatMap((saved) => saved.setupChanges)
   for (const change of setupChanges) printChange(change, io)
 

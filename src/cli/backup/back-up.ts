@@ -4,11 +4,13 @@ import { once } from 'node:events'
 import { connect, type NetConnectOpts } from 'node:net'
 import { relative } from 'node:path'
 import { backupSocketOf } from '../../config/init-layout.ts'
+import { utf8Bytes } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isDenied } from '../../core/base/file-errors.ts'
 import { splitHostPort } from '../../core/model/net/address.ts'
 import { isLocked } from '../../core/ports/node/lock.ts'
 import { memberFileOf } from '../../storage/data-directory/member-file.ts'
+import { ignoreFileName } from '../git/ignore-file.ts'
 import { isOfThisMachine, reachableAddress } from '../init/addresses.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { backUp, writeBackup, type BackupResult } from '../tool/backup.ts'
@@ -79,6 +81,9 @@ async function save(destination: string, source: Source, saveData: SaveData, io:
   let omissions: readonly string[] = []
   const result = await saveData((directory) => {
     omissions = saveFiles(installation, dataDirectory, directory, io)
+    // A backup has all secrets, so it must not be committed with the installation
+    if (isWithin(realPathOf(destination), realPathOf(installation.directory)))
+      disk.write(`${directory}/${ignoreFileName}`, utf8Bytes('*\n'))
   })
   if (omissions.length > 0) io.print(['The backup does not include:', ...omissions].join('\n  '))
   const restoreCommand = installation.isService ? 'sudo promhive restore --service' : 'promhive restore'

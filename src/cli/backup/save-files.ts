@@ -39,7 +39,8 @@ export function saveFiles(installation: Installation, dataDirectory: string, bac
   const found: Found[] = []
   for (const name of fs.readdirSync(directory).sort()) {
     const path = join(directory, name)
-    if (path === flagsFile.path) continue
+    // The history in git is no part of the installation, so its absence needs no remark
+    if (path === flagsFile.path || name === '.git') continue
     const isUsed = [...usedPaths, ...named.globs].some((used) => isWithin(used, path))
     const contents = isUsed ? [...walk(path, dataDirectory)] : unusedContents(path, dataDirectory)
     if (contents === null) omissions.push(`${path}, which the configuration does not name`)

@@ -1,4 +1,5 @@
-// The alertmanager.yml that `promhive init` writes.
+// The alertmanager.yml of `promhive init`, before its secrets and templates are moved to files of their own.
+import { secretsDirectory } from '../../config/init-layout.ts'
 import { heartbeatAlertName } from '../../core/model/alerts/heartbeat.ts'
 import { printJson } from '../../core/yaml/flow.ts'
 import type { Destination } from './destinations.ts'
@@ -86,7 +87,7 @@ export function alertmanagerFile(
   const routes = hasHeartbeat ? heartbeatRoutes : '# routes:'
   const firstReceiver = hasHeartbeat ? heartbeatReceiver({ url: heartbeatUrl, proxyUrl: heartbeatProxyUrl }) : ''
 
-  return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
+  return `# Who is notified of alerts, in the format of Alertmanager. Its secrets are in ${secretsDirectory}/, which git ignores.
 # The server notices changes within 30 seconds. These commands edit this file, and keep your own changes:
 #
 #   promhive notify add     # also list, test and remove

@@ -58,6 +58,7 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
     .option('--service', 'as root: write to /etc/promhive, ask for a password, and start a systemd service')
     .option('--yes', 'for a service or container: accept the defaults, and write without confirmation')
     .option('--dry-run', 'print the files, except for those with secrets; write and send nothing')
+    .option('--git', 'only prepare an existing setup for git: write .gitignore, and move the secrets out of its files')
     .option('--password-file <file>', 'file with the password for the user admin')
     .addOption(
       new Option(
@@ -116,9 +117,12 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
     )
     .optionsGroup('Help:')
     .helpOption('-h, --help', 'show this help')
-    .action(async (directory: string | undefined, flags: InitFlags) => {
+    .action(async (directory: string | undefined, flags: InitFlags & Readonly<{ git?: true }>) => {
+      if (flags.git) return setExitCode(await (await import('../git/prepare.ts')).prepareForGit(directory, io))
       const { initialize } = await import('./init.ts')
       setExitCode(await initialize(directory, flags, io))
     })
+  const gitOption = program.options.find(({ long }) => long === '--git')!
+  gitOption.conflicts(program.options.filter((option) => option !== gitOption).map((option) => option.attributeName()))
   return onlyOnce(program, { advice: 'Afterwards, `promhive notify add` adds more channels of notifications.' })
 }

@@ -9,7 +9,7 @@ import { askForMailSecurity, askForProxy, type Questions } from './connection-qu
 import type { Dialog } from './dialog.ts'
 import { isOnThisMachine, passwordInClear, securitySettings, smarthostOf, type MailSecurity } from './mail-server.ts'
 import { ntfyPayload } from './message-templates.ts'
-import type { ProxyChoice } from './proxy.ts'
+import type { ProxyChoice, ProxyFlags } from './proxy.ts'
 
 /** An entry of a receiver, such as one of `slack_configs`. */
 export type Destination = Readonly<{ integration: string; options: Readonly<Record<string, unknown>> }>
@@ -63,6 +63,13 @@ type PhoneFlag = 'telegram' | 'telegram.chat' | 'telegram.apiUrl' | 'ntfy' | 'nt
 export type DestinationFlags = Readonly<
   Partial<Record<ServiceFlag | MailFlag | PhoneFlag, string> & Record<'smtp.noTls' | 'smtp.insecure', true>>
 >
+
+/** The files with secrets that these flags may name. */
+export const secretFilesIn = (flags: DestinationFlags & ProxyFlags): (string | undefined)[] => [
+  flags['smtp.passwordFile'],
+  flags['ntfy.tokenFile'],
+  flags['proxy.passwordFile'],
+]
 
 /** The flags that each name a destination. They are also the choices of the dialog. */
 export const destinationKinds = ['email', ...notificationServices.map(({ flag }) => flag), 'telegram', 'ntfy']

@@ -1,6 +1,8 @@
 // The contents of the directory that `promhive init` writes.
 import { join } from 'node:path'
-import { targetDirectories } from '../../config/init-layout.ts'
+import { messagesFile, targetDirectories } from '../../config/init-layout.ts'
+import { moveSecrets } from '../git/moved-secrets.ts'
+import { moveTemplates } from '../git/moved-templates.ts'
 import { alertmanagerFile } from './alertmanager-file.ts'
 import type { NewFile } from './new-files.ts'
 import { passwordFiles } from './password.ts'
@@ -15,16 +17,22 @@ import { heartbeatRules, ownRules } from './starter-rules.ts'
  */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
+function notificationFiles({ destinations, heartbeatUrl, heartbeatProxyUrl }: Setup): NewFile[] {
+  const { text: withSecrets, messages } = moveTemplates(alertmanagerFile(destinations, heartbeatUrl, heartbeatProxyUrl))!
+  const { text, added } = moveSecrets(withSecrets, [], () => true)
+  return [
+    // It stays private, because people may add secrets to it
+    { path: 'alertmanager.yml', purpose: 'whom to notify', text, isSecret: true },
+    { path: messagesFile, purpose: 'the texts of notifications', text: messages },
+    ...added.map((one) => ({ path: one.file, purpose: 'a secret of a channel', text: `${one.text}\n`, isSecret: true })),
+  ]
+}
+
 /** An entry whose `text` is null is a directory. */
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
-    {
-      path: 'alertmanager.yml',
-      purpose: 'whom to notify',
-      text: alertmanagerFile(setup.destinations, setup.heartbeatUrl, setup.heartbeatProxyUrl),
-      isSecret: true,
-    },
+    ...notificationFiles(setup),
     {
       path: setup.isService ? 'rules/machines.yml' : 'rules.yml',
       purpose: 'your own alerts',

@@ -3,24 +3,26 @@
 // a file with a wrong password would block a second attempt.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { defaultAlertmanagerPort } from '../../config/inherited-flags.ts'
+import { replaceFiles } from '../../core/ports/node/files/replace-files.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { nodeExporterPort } from '../../server/targets/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
+import { ignoreChange, ignoreFileName } from '../git/ignore-file.ts'
 import { findFreeAddress, reachableAddress, browserUrlOf } from './addresses.ts'
 import { alertmanagerFile, heartbeatReceiverName, receiverName, type Heartbeat } from './alertmanager-file.ts'
 import { askForHeartbeat, askUntilSent, printProblems, sendTestTo, type TestOutcome } from './destination-test.ts'
-import { destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
+import { destinationsOf, secretFilesIn, type Destination, type DestinationFlags } from './destinations.ts'
 import { isYes, terminalDialog, type Dialog } from './dialog.ts'
 import { describeDisks, findExporters, mountsAdvice, nodeExporterAdvice, type Exporter } from './exporters.ts'
 import { configurationFiles, mainFiles } from './files.ts'
 import { readExternalUrl, readRetention } from './flag-values.ts'
-import { printContents, refuseExisting, writeAll } from './new-files.ts'
+import { printContents, refuseExisting, writeAll, type NewFile } from './new-files.ts'
 import { applyExporterChange, plannedExporterChange, type ExporterChange } from './node-exporter-flags.ts'
 import { adminUser, askForPassword, checkedPassword, decodeSecret } from './password.ts'
 import { pingFiles } from './ping-right.ts'
@@ -110,14 +112,25 @@ function refuseOpenAlertmanager({ 'alertmanager.web.listenAddress': address, ...
   )
 }
 
+/** Unlike the other files, it may exist. It also covers the files with passwords that the flags name. */
+function ignoreFileFor(directory: string, flags: InitFlags): Readonly<{ shown: NewFile; write: () => void }> {
+  const given = [flags.passwordFile, ...secretFilesIn(flags)].flatMap((path) => (path === undefined ? [] : resolve(path)))
+  const change = ignoreChange(resolve(directory), given)
+  return {
+    shown: { path: join(directory, ignoreFileName), purpose: 'keeps secrets and data out of git', text: change?.text ?? '' },
+    write: () => replaceFiles(change === null ? [] : [change]),
+  }
+}
+
 function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: ToolIo): void {
   const files = configurationFiles(directory, setup)
-  if (flags.dryRun) return printContents(files, io)
+  const ignoreFile = ignoreFileFor(directory, flags)
+  if (flags.dryRun) return printContents([...files, ignoreFile.shown], io)
 
-  writeAll(files)
+  writeAll(files, { check: ignoreFile.write })
 
   const mainPaths = mainFiles.map((name) => join(directory, name))
-  const otherPaths = files.map(({ path }) => path).filter((path) => !mainPaths.includes(path))
+  const otherPaths = [...files, ignoreFile.shown].map(({ path }) => path).filter((path) => !mainPaths.includes(path))
   io.print(`\nWrote ${mainPaths.join(', ')}.`)
   io.print(`Also ${otherPaths.join(', ')}.`)
 
@@ -146,7 +159,8 @@ async function setUpService(
     ...serviceFiles(setup),
     ...(setup.blackboxAddress === defaultBlackboxAddress ? blackboxFiles() : []),
   ]
-  const shownFiles = [...files, ...pingFiles('GROUP-ID')]
+  const ignoreFile = ignoreFileFor(serviceDirectory, flags)
+  const shownFiles = [...files, ignoreFile.shown, ...pingFiles('GROUP-ID')]
   const changedFiles = exporterChange === null ? [] : [exporterChange]
   if (flags.dryRun) return printContents([...shownFiles, ...changedFiles], io)
 
@@ -160,6 +174,7 @@ async function setUpService(
 
   dialog.close()
   await installService(files)
+  ignoreFile.write()
   if (exporterChange !== null) applyExporterChange(exporterChange, io)
   await startService(localUrl(setup), io)
 

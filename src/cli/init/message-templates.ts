@@ -1,5 +1,6 @@
 // The texts of the notifications that `promhive init` and `promhive notify add` set up. They are Go templates, which
 // the Alertmanager expands for each notification. Except for those of ntfy, they also work in Alertmanager 0.25.
+// src/cli/git/moved-templates.ts writes them to a file of their own.
 //
 // The default texts may not name the failing machine: their titles have only the labels that all alerts share, and
 // Slack's text is empty.
@@ -146,7 +147,7 @@ export const ntfyPayload = {
 }
 
 /** By integration, the settings that replace the default texts. */
-export const textsByIntegration: Readonly<Record<string, object>> = {
+export const textsByIntegration: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   email: { headers: { Subject: title() }, html: mailHtml, text: mailText },
   slack: {
     title: title(escapes.slack),

@@ -3,7 +3,7 @@
 // and can be changed without breaking the scrapes.
 import { hashSync, truncates } from 'bcryptjs'
 import { randomBytes } from 'node:crypto'
-import { accessFileName, webFileName } from '../../config/init-layout.ts'
+import { accessFileName, selfScrapePasswordFile, webFileName } from '../../config/init-layout.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
@@ -13,7 +13,6 @@ import type { NewFile } from './new-files.ts'
 
 export const adminUser = 'admin'
 export const selfScrapeUser = 'promhive'
-export const selfScrapePasswordFile = 'promhive.password'
 export const clientFileName = 'client.yml'
 export const webFileHeader =
   '# Who may use the server. Changes apply at once. To add a user: promhive user add NAME --role=viewer\n'

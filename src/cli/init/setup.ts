@@ -2,7 +2,13 @@
 import { join } from 'node:path'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { defaultBlackboxAddress } from '../../server/targets/jobs.ts'
-import { accessFileName, serviceDirectory, targetDirectories, webFileName } from '../../config/init-layout.ts'
+import {
+  accessFileName,
+  serviceDirectory,
+  targetDirectories,
+  variablesFileName,
+  webFileName,
+} from '../../config/init-layout.ts'
 import { pathPrefixOf, reachableAddress, browserUrlOf } from './addresses.ts'
 import { retryFlag } from './alertmanager-file.ts'
 import type { Destination } from './destinations.ts'
@@ -12,7 +18,7 @@ export { defaultBlackboxAddress, serviceDirectory }
 /** The systemd environment file whose variable ARGS has the flags of the service. */
 export const flagsFile = `${serviceDirectory}/promhive.env`
 /** For secrets: this file is private. `flagsFile` is readable by all, so that every user's tools find the service. */
-export const variablesFile = `${serviceDirectory}/variables.env`
+export const variablesFile = `${serviceDirectory}/${variablesFileName}`
 /** The service's directories with the target files of `promhive add`. */
 export const targetPaths = Object.values(targetDirectories).map((path) => join(serviceDirectory, path))
 export const dataDirectory = '/var/lib/promhive'

@@ -32,7 +32,14 @@ import { dataDirectory, flagsFile, targetPaths } from '../init/setup.ts'
 import { checkBroughtSamples } from './brought-samples.ts'
 import { joinedEnvironment, type JoinedEnvironment } from './joined-environment.ts'
 import type { MachineFiles } from './machine-files.ts'
-import { contentOf, fetchFiles, mayHaveSingleSignOn, remainingProblems, type MemberFiles } from './member-files.ts'
+import {
+  contentOf,
+  fetchFiles,
+  keepOutOfGit,
+  mayHaveSingleSignOn,
+  remainingProblems,
+  type MemberFiles,
+} from './member-files.ts'
 import { nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
 import { planOutside, type OutsideOptions } from './outside-files.ts'
 import { followJoin } from './progress.ts'
@@ -139,6 +146,7 @@ async function setUp(seed: Address, options: JoinFlags, deps: CommandDependencie
   const forPing = pingFiles(account.gid, service.host.root)
   await service.files.createAll([...files, ...forPing], account.gid, async () => {
     if (options.force !== true) checkServiceCanRead(pathsToRead(fetched.named, service.files), account, service)
+    keepOutOfGit(args, service.files, account.gid)
     // The flags come last, because their presence marks the machine as set up
     const text = withArguments(String(contentOf(fetched.flags)), args)
     const flags = { path: flagsFile, purpose: 'the flags of the server', text, isSecret: fetched.flags.isSecret }

@@ -1,7 +1,7 @@
 // Fetches the configuration of a hive's member for `join` and `cluster pull`, and finds what this machine would still
 // lack. The files are written as root, so the paths that the member sends are checked.
 // `serviceDirectory` is /etc/promhive. An "outside" file is one that the configuration names at another place.
-import { basename, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import type {
   FileElsewhere,
   NamedPaths,
@@ -13,13 +13,15 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { decodeText } from '../../core/base/text-file.ts'
-import { serviceDirectory } from '../../config/init-layout.ts'
+import { messagesFile, serviceDirectory } from '../../config/init-layout.ts'
 import { namedPaths } from '../../config/node/named-paths.ts'
 import type { Address } from '../../core/model/net/address.ts'
 import type { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { digestOf, isCopied, isOutside } from '../../server/hive/managed/service-files.ts'
+import { ignoreFileName, privatePathsOf, withIgnored } from '../git/ignore-file.ts'
+import { privateFilesIn } from '../git/private-files.ts'
 import { readEnvironmentFile, serviceArguments } from '../init/service-arguments.ts'
-import { flagsFile, variablesFile } from '../init/setup.ts'
+import { dataDirectory, flagsFile, variablesFile } from '../init/setup.ts'
 import type { MachineFiles } from './machine-files.ts'
 import type { CommandDependencies } from './node-service.ts'
 import { parseServiceFlags } from './service-flags.ts'
@@ -87,6 +89,21 @@ export function namedByService(args: readonly string[], files: ConfigFiles): Nam
     [flagsFile, variablesFile].flatMap((path) => [...readEnvironmentFile(path, files).variables]),
   )
   return namedPaths(parseServiceFlags(args), files, (name) => variables.get(name))
+}
+
+/** Hidden files are not copied. So this writes .gitignore for the files of a member that is prepared for git. */
+export function keepOutOfGit(args: readonly string[], files: MachineFiles, gid: number): void {
+  const flags = parseServiceFlags(args)
+  const routesDirectory = dirname(resolve(dataDirectory, flags['alertmanager.config.file']))
+  if (!files.exists(join(routesDirectory, messagesFile))) return
+
+  const paths = [...privatePathsOf(flags, dataDirectory), ...privateFilesIn(namedByService(args, files))]
+  for (const directory of new Set([serviceDirectory, routesDirectory])) {
+    const path = join(directory, ignoreFileName)
+    const oldText = files.exists(path) ? decodeText(files.readFile(path)) : ''
+    const text = withIgnored(oldText, directory, paths)
+    if (text !== oldText) files.replace(path, text, { mode: 0o644, gid })
+  }
 }
 
 /** What would be wrong on this machine after these writes outside the service's directory, each with its remedy. */

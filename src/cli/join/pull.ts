@@ -25,6 +25,7 @@ import {
   contentOf,
   fetchFiles,
   isFlagsFile,
+  keepOutOfGit,
   namedByService,
   remainingProblems,
   type MemberFiles,
@@ -84,6 +85,7 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
 
   const backupDirectory = backUpOldFiles(changes, service)
   await applyChecked(changes, { args, addedFlags }, service)
+  keepOutOfGit([...args, ...addedFlags], files, service.groupOf(flags))
   if (files.exists(backupDirectory)) io.print(`The old files are in ${backupDirectory}.`)
 
   // Restart the blackbox exporter if its modules have changed. Otherwise probes with a new module would fail

@@ -34,7 +34,7 @@ export const promhiveUnit = 'promhive.service'
 export const backCommand = 'sudo promhive migrate --back'
 export const finishCommand = 'sudo promhive migrate --finish'
 /** Outside the directories of the package, because the way back must survive a purge. Only root may read it. */
-const recordFile = ({ root }: Host): string => `${root}/var/lib/promhive-migration/state.json`
+export const recordFile = ({ root }: Host): string => `${root}/var/lib/promhive-migration/state.json`
 
 const accountShape = object({ uid: count, gid: count, groups: list(count) })
 

@@ -7,7 +7,7 @@ import { spellingHint } from '../../core/schema/problem.ts'
 import { isTeamName } from '../../server/targets/argument.ts'
 import { receiverNamed } from '../amtool/routes.ts'
 import { askUntilSent, printProblems, type TestOutcome } from '../init/destination-test.ts'
-import { destinationsOf, InvalidDestination, type Destination, type DestinationFlags } from '../init/destinations.ts'
+import { destinationsOf, InvalidDestination, secretFilesIn, type Destination, type DestinationFlags } from '../init/destinations.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { isOnThisMachine, passwordInClear } from '../init/mail-server.ts'
 import { decodeSecret } from '../init/password.ts'
@@ -80,6 +80,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
 
   const isChanged = draft.version.text !== file.current.text
   if (isChanged) file.save(draft.version.text)
+  file.ignoreInGit(secretFilesIn(flags))
   for (const { names, isNew, edits, place } of draft.additions) {
     const where = `the receiver ${place.receiver} in ${file.path}`
     if (isNew) io.print(oneLine(`Added ${names} to ${where}.`))
@@ -95,7 +96,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
       ? teamNotes(file.current, draft.version, audience.team)
       : routingNotes(file.current, draft, audience)
   for (const note of notes) io.print(oneLine(note))
-  if (file.isReadableByAll) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)
+  if (file.exposesSecrets) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)
   return file.activate()
 }
 

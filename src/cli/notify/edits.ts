@@ -6,6 +6,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { printFlow, printJson } from '../../core/yaml/flow.ts'
 import { printYaml, type YamlEdit, type YamlPath } from '../../core/yaml/text-edit.ts'
 import { parseYaml, type YamlNode, type YamlPair } from '../../core/yaml/tree.ts'
+import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { receiverName, settingLines, settingsOf } from '../init/alertmanager-file.ts'
 import type { Destination } from '../init/destinations.ts'
 import { channelsOf, describe, type Channel } from './channels.ts'
@@ -13,7 +14,7 @@ import type { Version } from './server-file.ts'
 import { descendantsOf, routesByMachine, routesForMatcher, withoutCopies } from './routes.ts'
 import { routeForTeam, withoutTeamRoute } from './team-routes.ts'
 
-/** Which alerts a new channel gets: those of the top route's receiver, another receiver, a team, a machine or a site. */
+/** Which alerts a new channel gets: those of the default or another receiver, a team, a machine or a site. */
 export type Audience =
   | Readonly<{ kind: 'default' }>
   | Readonly<{ kind: 'receiver'; receiver: string }>
@@ -140,8 +141,7 @@ function completion(version: Version, channel: Channel, destination: Destination
   const path = pathOf(version, channel)
   const written = new Map(pairsAt(version, path).map(({ key, value }) => [key.text, value]))
   const isLogin = (key: string): boolean => isMailServerKey(key) || key === 'http_config'
-  // With template files, the user may have redefined the default texts
-  const addsTexts = version.config.templates.length === 0
+  const addsTexts = !hasOwnTemplates(version.config)
 
   const edits: YamlEdit[] = []
   for (const [key, value] of Object.entries(settingsOf(destination))) {

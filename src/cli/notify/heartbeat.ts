@@ -35,9 +35,10 @@ export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Pr
   // The route comes first, because without it the alert would notify people
   if (edits.length > 0) {
     file.save(draft.text)
+    file.ignoreInGit([flags['proxy.passwordFile']])
     io.print(oneLine(`Set the URL of the heartbeat in the receiver ${receiver} in ${file.path}.`))
     for (const note of timingNotes(file.current, draft, alert)) io.print(oneLine(note))
-    if (file.isReadableByAll) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)
+    if (file.exposesSecrets) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)
   }
 
   const isRuleNew = rule !== null && rule.alert === null

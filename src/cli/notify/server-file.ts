@@ -1,13 +1,19 @@
 // The alertmanager.yml of a directory's server, or of the service. Reads it as that server does, saves it, and makes
 // the server use it.
+//
+// Commands edit a text that has all secrets in it. If the installation is prepared for git, new secrets and templates
+// leave that text when it is saved.
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import {
   loadAlertmanagerConfig,
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
+import { withSecrets, type StoredSecret } from '../../config/alertmanager/secret-files.ts'
+import { messagesFile, secretsDirectory } from '../../config/init-layout.ts'
 import type { SharedChanges } from '../../../protocols/bus/shared-changes.ts'
 import { loadConfig } from '../../config/prometheus-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -18,13 +24,18 @@ import { explainProblem } from '../../core/schema/problem.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
 import type { FilesContext } from '../../server/targets/context.ts'
+import { makeDirectories } from '../../server/targets/directories.ts'
+import { ignoreAlso, isPreparedForGit } from '../git/ignore-file.ts'
+import { moveSecrets, writtenSecrets } from '../git/moved-secrets.ts'
+import { isMessagesFile, moveTemplates, withCalls } from '../git/moved-templates.ts'
 import { sendTestTo, type TestOutcome } from '../init/destination-test.ts'
 import { unitProperty } from '../init/service-environment.ts'
 import { asServiceUser } from '../init/service-user.ts'
-import { isReadableByAll, recordFiles } from '../share/record.ts'
+import { isReadableByAll, recordFiles, type SharedWrite } from '../share/record.ts'
+import { removeUnusedSecrets } from '../git/unused-secrets.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { findOwnInstallation, readIfPresent, type Installation } from '../init/installation.ts'
+import { findOwnInstallation, permissionsOf, readIfPresent, type Installation } from '../init/installation.ts'
 import { knownTargets, type KnownTarget } from './known-targets.ts'
 
 /** The text of the file, or of a draft of it, with what the server would load from that. */
@@ -36,6 +47,7 @@ export class ServerFile {
   readonly #installation: Installation
   readonly #io: ToolIo
   readonly #bytes: Uint8Array
+  readonly #storedSecrets: readonly StoredSecret[]
   /** What the nodes of a hive need; null outside one, and until a file is written. */
   #shared: SharedChanges | null = null
 
@@ -54,7 +66,9 @@ export class ServerFile {
     if (bytes === null) throw new PromhiveError('NOT_FOUND', `cannot find ${this.path}`)
     this.#bytes = bytes
     const config = configOrThrow(this.path, this.#load(bytes))
-    this.current = { text: decodeText(bytes), config }
+    const { text, secrets } = withSecrets(this.path, decodeText(bytes), io.readFile)
+    this.current = { text, config }
+    this.#storedSecrets = secrets
   }
 
   get isService(): boolean {
@@ -108,8 +122,45 @@ export class ServerFile {
 
   save(text: string): void {
     configOrThrow(this.path, this.load(text))
-    const writes = [{ path: this.path, before: this.#bytes, text }]
-    replaceFiles([...writes, ...this.#record(writes)])
+    const callsTemplates = this.current.config.templates.some(isMessagesFile)
+    const movesSecrets = callsTemplates || isPreparedForGit(dirname(this.path))
+    // What the user has written stays as it is
+    const ownSecrets = new Set(writtenSecrets(decodeText(this.#bytes)).map((secret) => secret.text))
+    this.#write(callsTemplates ? withCalls(text) : text, (secret) => movesSecrets && !ownSecrets.has(secret))
+  }
+
+  /** Moves all secrets and templates to files of their own. Returns the paths of the files that it has written. */
+  separate(): string[] {
+    const { text, config } = this.current
+    const path = join(dirname(this.path), messagesFile)
+    const moved = config.templates.some(isMessagesFile) || readIfPresent(path) !== null ? null : moveTemplates(text)
+    if (moved === null) return this.#write(text, () => true)
+    return this.#write(moved.text, () => true, [this.#newFile(path, moved.messages, { isSecret: false })])
+  }
+
+  #write(draft: string, isMoved: (secret: string) => boolean, otherFiles: readonly SharedWrite[] = []): string[] {
+    const directory = dirname(this.path)
+    const { text, added } = moveSecrets(draft, this.#storedSecrets, isMoved)
+    const oldText = decodeText(this.#bytes)
+    if (text === oldText) return []
+
+    const secrets = added.map((one) => this.#newFile(join(directory, one.file), `${one.text}\n`, { isSecret: true }))
+    const isSecret = writtenSecrets(text).length > 0 && !isReadableByAll(this.path)
+    const writes = [...secrets, ...otherFiles, { path: this.path, before: this.#bytes, text, isSecret }]
+    for (const { path } of secrets) makeDirectories(dirname(path), directory)
+    const checkSaved = (): void => void configOrThrow(this.path, this.load(text))
+    replaceFiles([...writes, ...this.#record(writes)], checkSaved)
+    removeUnusedSecrets(this.path, oldText, text)
+    return writes.map(({ path }) => path)
+  }
+
+  #newFile(path: string, text: string, { isSecret }: Readonly<{ isSecret: boolean }>): SharedWrite {
+    return { path, before: null, text, isSecret, permissions: permissionsOf(this.#installation, { isSecret }) }
+  }
+
+  /** @param paths files with secrets that the user has given. */
+  ignoreInGit(paths: readonly (string | undefined)[]): void {
+    ignoreAlso(dirname(this.path), paths)
   }
 
   /** Gives the nodes of a hive further files that the command has written. */
@@ -117,15 +168,16 @@ export class ServerFile {
     replaceFiles(this.#record(written))
   }
 
-  #record(writes: readonly FileChange[]): FileChange[] {
+  #record(writes: readonly SharedWrite[]): FileChange[] {
     const record = recordFiles(this.#installation, writes)
     if (record === null) return []
     this.#shared = record.changes
     return [record.write]
   }
 
-  get isReadableByAll(): boolean {
-    return isReadableByAll(this.path)
+  /** Whether every user may read the saved file, although it has secrets. */
+  get exposesSecrets(): boolean {
+    return isReadableByAll(this.path) && writtenSecrets(decodeText(this.#io.readFile(this.path))).length > 0
   }
 
   /** Reloads the service, or says when the saved file takes effect. In a hive, the nodes reload themselves. */
@@ -152,14 +204,20 @@ export class ServerFile {
       const { announce } = await import('../join/announce-change.ts')
       await announce(this.#installation, this.#shared, io)
     } else if (isInHive(flags) || flags['alertmanager.cluster.listen-address'] !== '') {
-      io.print(`Any node of the cluster may notify. Copy ${this.path} to each of the others, and reload it.`)
+      io.print(`Any node of the cluster may notify. Copy ${this.#filesToCopy} to each of the others, and reload it.`)
     }
     return exitCode
   }
 
+  get #filesToCopy(): string {
+    const paths = [secretsDirectory, messagesFile].map((name) => join(dirname(this.path), name)).filter(existsSync)
+    return [...paths, this.path].join(', ')
+  }
+
   #load(bytes: Uint8Array): AlertmanagerLoadResult {
     const { flags, env } = this.#installation
-    const options = { readFile: () => bytes, env: flags['config.expand-env'] ? env : undefined }
+    const readFile = (path: string): Uint8Array => (path === this.path ? bytes : this.#io.readFile(path))
+    const options = { readFile, env: flags['config.expand-env'] ? env : undefined }
     return loadAlertmanagerConfig(this.path, { ...options, mode: 'fallback' })
   }
 }

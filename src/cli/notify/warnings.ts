@@ -7,6 +7,7 @@ import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
+import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { groupInterval, receiverName, retryFlag } from '../init/alertmanager-file.ts'
 import { knownTargets, machineOf, matcherOf, targetsOf } from './known-targets.ts'
 import { descendantsOf, isFallback, takesAll } from './routes.ts'
@@ -35,7 +36,8 @@ export function notificationWarnings(
   return Array.from(new Set(warnings), (warning) => `${config.file}: ${warning}`)
 }
 
-function olderDefaults({ route: top, receivers, templates }: AlertmanagerConfig, retryForMs: number): string[] {
+function olderDefaults(config: AlertmanagerConfig, retryForMs: number): string[] {
+  const { route: top, receivers } = config
   if (top.receiver !== receiverName) return []
   const warnings: string[] = []
   const isRetryShort = retryForMs === 0 || retryForMs === olderRetryForMs
@@ -50,8 +52,7 @@ function olderDefaults({ route: top, receivers, templates }: AlertmanagerConfig,
       `an alert that ends while a channel is down may reach nobody there. Restart the server with ${retryFlag}`,
     )
 
-  // With template files, the user may have redefined the default mail
-  const mails = templates.length > 0 ? [] : receivers.find(({ name }) => name === receiverName)!.email_configs
+  const mails = hasOwnTemplates(config) ? [] : receivers.find(({ name }) => name === receiverName)!.email_configs
   for (const { to } of mails.filter(({ html }) => html === defaultMailHtml))
     warnings.push(
       `the mails to ${to} are hard to read on a phone. For the current layout, run: promhive notify add --email=${shellWord(to)}`,

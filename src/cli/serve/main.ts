@@ -42,6 +42,7 @@ import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
 import { appliesAccessFile } from '../../server/embedded-listeners.ts'
 import { droppedSetupProblem, planStart, restartProblem } from './start.ts'
+import { prepareWorkTree } from '../git/work-tree.ts'
 import { replaceProcess, StopRequests, type RestartCheck } from './stop-requests.ts'
 import { tuneHeap } from './heap.ts'
 import { listenForReloads, type ReloadResult } from '../../server/reload-socket.ts'
@@ -70,7 +71,10 @@ const needlessFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
 /** `promhive start`. */
 export async function start(commandLine: readonly string[], threads: readonly Worker[] = []): Promise<number> {
   const decision = planStart(commandLine, process.cwd())
-  if (decision.kind === 'serve') return serve(decision.argv, threads, () => restartProblem(commandLine, process.cwd()))
+  if (decision.kind === 'serve') {
+    prepareWorkTree(decision.argv, process.cwd())
+    return serve(decision.argv, threads, () => restartProblem(commandLine, process.cwd()))
+  }
   if (decision.kind === 'help') {
     console.log(decision.text)
     return exitCodes.success

@@ -15,6 +15,9 @@ import { permissionsOf, type Installation } from '../init/installation.ts'
 /** `write` must come after the changed files. `changes` is the part to send to the nodes. */
 export type ChangeRecord = Readonly<{ write: FileChange; changes: SharedChanges }>
 
+/** Without `isSecret`, the file must exist in its old or new state, and is secret unless all may read it. */
+export type SharedWrite = FileChange & Readonly<{ isSecret?: boolean }>
+
 /** Whether this is a node of a hive that runs NATS itself, with files that `init` or `join` has written. */
 function sharesChanges({ isService, directory, flags, flagsFile }: Installation): boolean {
   if (flags['cluster.nats'] !== '' || flagsFile.bytes === null) return false
@@ -35,14 +38,14 @@ export function updateRecord(
   return { write: { path, before, text: encodeChanges(changes), permissions }, changes }
 }
 
-/** The files must exist, in their old or new state. Null if the installation shares nothing. */
-export function recordFiles(installation: Installation, files: readonly FileChange[]): ChangeRecord | null {
+/** Null if the installation shares nothing. */
+export function recordFiles(installation: Installation, files: readonly SharedWrite[]): ChangeRecord | null {
   if (!sharesChanges(installation)) return null
-  const written = files.map(({ path, before, text }) => ({
+  const written = files.map(({ path, before, text, isSecret }) => ({
     path: relative(installation.directory, path),
     before: before === null ? null : decodeText(before),
     text: text!,
-    isSecret: !isReadableByAll(path),
+    isSecret: isSecret ?? !isReadableByAll(path),
   }))
   const { write, changes } = updateRecord(installation, (known) => withFiles(known, written, toolPorts.clock.nowMs()))
   return { write, changes: { files: changes.files, users: [] } }

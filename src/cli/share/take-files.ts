@@ -1,8 +1,10 @@
 // Writes the files that `promhive notify` has written on another node, all or none.
 import { existsSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import type { SharedChanges, SharedFile } from '../../../protocols/bus/shared-changes.ts'
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { isSecretFile } from '../../config/alertmanager/secret-files.ts'
+import { messagesFile } from '../../config/init-layout.ts'
 import { readChangesFile } from '../../config/node/changes-file.ts'
 import { namedPaths } from '../../config/node/named-paths.ts'
 import { decideOnFile, mergeChanges, missingChanges } from '../../config/shared-changes.ts'
@@ -11,6 +13,8 @@ import { decodeText } from '../../core/base/text-file.ts'
 import { replaceFiles, type FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { makeDirectories } from '../../server/targets/directories.ts'
+import { ignoreChangesOf } from '../git/private-files.ts'
+import { removeUnusedSecrets } from '../git/unused-secrets.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { pathOf, permissionsOf, readIfPresent, type Installation } from '../init/installation.ts'
@@ -25,13 +29,18 @@ export function takeFiles(received: SharedChanges, installation: Installation, i
   if (files.length === 0) return
 
   // In the order in which commands have first written them, so a route comes before its rule
-  const writes = files.flatMap((file) => writeOf(file, local, installation) ?? [])
-  const routes = writes.find(({ path }) => path === routesPath(installation))
-  if (routes !== undefined) checkRoutes(routes, installation, io)
+  const changed = files.flatMap((file) => writeOf(file, local, installation) ?? [])
+  const routes = changed.find(({ path }) => path === routesPath(installation))
+  const parts = changed.filter(({ path }) => isPartOfRoutes(path, installation))
+  if (routes !== undefined) checkRoutes(routes, parts, installation, io)
+  // `promhive init --git` on another node prepares this one too
+  const ignoreFiles = parts.length === 0 ? [] : ignoreChangesOf(installation, io)
+  const writes = [...new Set([...ignoreFiles, ...parts, ...changed])]
 
   const record = updateRecord(installation, (changes) => mergeChanges(changes, { files, users: [] }))
   for (const { path } of writes) makeDirectories(dirname(path), dirname(configPath(installation)))
   replaceFiles([...writes, record.write])
+  if (routes?.before) removeUnusedSecrets(routes.path, decodeText(routes.before), routes.text!)
   for (const { path } of writes) io.print(`Wrote ${path}.`)
 }
 
@@ -40,12 +49,18 @@ const configPath = (installation: Installation): string => pathOf(installation, 
 const routesPath = (installation: Installation): string =>
   pathOf(installation, installation.flags['alertmanager.config.file'])
 
+/** Whether a file has secrets or templates of alertmanager.yml. */
+function isPartOfRoutes(path: string, installation: Installation): boolean {
+  const name = relative(dirname(routesPath(installation)), path)
+  return name === messagesFile || isSecretFile(name)
+}
+
 /** Null if the file needs no change. */
 function writeOf(file: SharedFile, local: SharedChanges, installation: Installation): FileChange | null {
   const path = resolve(installation.directory, file.path)
   const configFile = configPath(installation)
   const isRuleFile = dirname(path) === join(dirname(configFile), 'rules') && path.endsWith('.yml')
-  if (path !== routesPath(installation) && path !== configFile && !isRuleFile)
+  if (path !== routesPath(installation) && path !== configFile && !isRuleFile && !isPartOfRoutes(path, installation))
     throw refusal(`${path} is not among its files of routes and rules`)
 
   const before = readIfPresent(path)
@@ -58,9 +73,17 @@ function writeOf(file: SharedFile, local: SharedChanges, installation: Installat
   return { path, before, text: file.text, permissions: permissionsOf(installation, file) }
 }
 
-function checkRoutes({ path, before, text }: FileChange, { flags, env }: Installation, io: ToolIo): void {
+/** @param parts the secrets and templates that are written with the routes. */
+function checkRoutes(
+  { path, before, text }: FileChange,
+  parts: readonly FileChange[],
+  { flags, env }: Installation,
+  io: ToolIo,
+): void {
   const bytes = Buffer.from(text!)
-  const options = { readFile: () => bytes, env: flags['config.expand-env'] ? env : undefined }
+  const drafts = new Map([[path, bytes], ...parts.map((part) => [part.path, Buffer.from(part.text!)] as const)])
+  const readFile = (file: string): Uint8Array => drafts.get(file) ?? io.readFile(file)
+  const options = { readFile, env: flags['config.expand-env'] ? env : undefined }
   configOrThrow(path, loadAlertmanagerConfig(path, { ...options, mode: 'fallback' }))
 
   // A missing file with a channel's secret would show only at the first notification
@@ -68,6 +91,6 @@ function checkRoutes({ path, before, text }: FileChange, { flags, env }: Install
   const filesNamedBy = (content: Uint8Array): Set<string> =>
     new Set(namedPaths(routeFlags, { readFile: () => content, glob: io.glob }, env).files)
   const addedFiles = filesNamedBy(bytes).difference(filesNamedBy(before ?? Buffer.alloc(0)))
-  const missing = [...addedFiles].filter((file) => !existsSync(file))
+  const missing = [...addedFiles].filter((file) => !drafts.has(file) && !existsSync(file))
   if (missing.length > 0) throw refusal(`it lacks ${missing.join(', ')}, which the channel needs`)
 }

@@ -55,11 +55,16 @@ export function checkCommand(io: ToolIo, setExitCode: (code: number) => void): C
       if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
 
       const { checkService } = await import('../tool/check/service.ts')
+      const clone = (await import('../git/clone.ts')).findClone(io)
       // An empty list of flags makes `checkService` check this machine's systemd service
-      const fileFlags = directoryArguments(io)
+      const fileFlags = clone?.args ?? directoryArguments(io)
       const problem = fileFlags && flagsProblem(fileFlags)
       if (problem !== null) throw new PromhiveError('CONFIG_INVALID', problem)
       const flags = fileFlags ?? []
-      setExitCode(await checkService(flags, io, { isStrict: true }))
+      setExitCode(await checkService(flags, clone?.io ?? io, { isStrict: true, clone }))
+      if (clone !== null && clone.unchecked.size > 0)
+        io.printError(
+          `Not checked, because git does not have them: ${[...clone.unchecked].join(', ')}. A server needs them.`,
+        )
     })
 }

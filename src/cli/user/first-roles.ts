@@ -7,7 +7,7 @@
 // access file would lock out its senders, and a grant for them would open the server's own address too.
 import { join } from 'node:path'
 import { embeddedParts, type EmbeddedPart } from '../../config/inherited-flags.ts'
-import { accessFileName, webFileName } from '../../config/init-layout.ts'
+import { accessFileName, selfScrapePasswordFile, webFileName } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { FileChange } from '../../core/ports/node/files/replace-files.ts'
@@ -20,7 +20,6 @@ import {
   randomPassword,
   selfScrapeCredentials,
   selfScrapeLogin,
-  selfScrapePasswordFile,
   selfScrapePurpose,
   selfScrapeRemark,
   selfScrapeUser,

@@ -2,6 +2,7 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
+import { ignoreAlso } from '../git/ignore-file.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import {
   askForPassword,
@@ -67,6 +68,7 @@ export async function addUser(name: string, flags: UserFlags & Readonly<{ role: 
   const lacksAdmin = role !== 'admin' && !logins.hasAdminBesides(name)
 
   const password = await setPassword(name, logins, flags, io)
+  ignoreAlso(installation.directory, [flags.passwordFile])
   const anonymousAlerts = isUnfinished ? undefined : flags.anonymousAlerts
   const preparation = await prepareFor({ name, role, anonymousAlerts }, logins, installation, io)
   if (logins.hasAccessFile || logins.access.isEdited || role !== 'admin') logins.setRole(name, role)
@@ -144,6 +146,7 @@ export async function changePassword(name: string, flags: UserFlags, io: ToolIo)
   await refuseScraper(name, verb, installation, io)
 
   const password = await setPassword(name, logins, flags, io)
+  ignoreAlso(installation.directory, [flags.passwordFile])
   const record = recordUser(installation, { kind: 'password', name, ...password })
   const outcome = `Changed the password of ${name}. The old one no longer works.`
   await carryOut({ ...noPreparation, installation, logins, record }, outcome, { mayRestart: false }, io)

@@ -34,7 +34,7 @@ import { isNull } from '../../core/yaml/scalar.ts'
 import { finishSteps } from '../../core/base/steps.ts'
 import { expandEnvironment, type Environment } from '../../core/yaml/environment.ts'
 import { printFlow } from '../../core/yaml/flow.ts'
-import { parseYaml, type YamlTree } from '../../core/yaml/tree.ts'
+import { parseYaml, type YamlScalar, type YamlTree } from '../../core/yaml/tree.ts'
 import { eventRecorderConfig, toEventOutputs } from './event-recorder-config.ts'
 import type { MatcherReading } from './matchers-config.ts'
 import {
@@ -45,6 +45,7 @@ import {
   toRouteOptions,
   type RouteValue,
 } from './route-config.ts'
+import { withSecrets } from './secret-files.ts'
 import { locationWarnings, muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
 import { missingFlagWarnings, variableUseOf, type VariableUse } from '../../core/schema/variables.ts'
 import { rootPath } from '../places.ts'
@@ -122,8 +123,10 @@ type FurtherCheck = (value: AlertmanagerValue, reader: Reader) => void
 /** Reads a file and finds all its problems at once. */
 export function loadAlertmanagerConfig(path: string, { readFile, mode, env }: LoadOptions): AlertmanagerLoadResult {
   const problems: ConfigProblem[] = []
-  const text = readText(path, { readFile }, problems)
-  if (text === null) return { config: null, problems }
+  const written = readText(path, { readFile }, problems)
+  if (written === null) return { config: null, problems }
+  const { text, problems: ofSecrets } = withSecrets(path, written, readFile)
+  if (ofSecrets.length > 0) return { config: null, problems: ofSecrets }
 
   if (env === undefined) {
     const tree = parseYaml(text, path)
@@ -157,6 +160,13 @@ export function parseMergedConfig(
   untrustedReceivers: ReadonlySet<string>,
 ): AlertmanagerLoadResult {
   return readTree(parseYaml(source, path), { source, path, mode, untrustedReceivers })
+}
+
+/** The values that are read as secrets, also if the file has problems. */
+export function secretScalarsIn(tree: YamlTree): Iterable<YamlScalar> {
+  const reader = new Reader(tree, { file: '', directory: '' })
+  schemaOf({ mode: 'fallback', warn: () => {} }).read(tree.root, reader, rootPath)
+  return reader.secrets.keys()
 }
 
 type TreeOptions = Readonly<{

@@ -8,6 +8,7 @@ import { decodeText } from '../../core/base/text-file.ts'
 import { expandEnvironment, type Environment } from '../../core/yaml/environment.ts'
 import { isNull } from '../../core/yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
+import { secretReferencesIn } from '../alertmanager/secret-files.ts'
 import type { ConfigFiles } from '../config-files.ts'
 import { secretSuffix, targetDirectories } from '../init-layout.ts'
 import type { ServeFlags } from '../serve-flags.ts'
@@ -59,6 +60,8 @@ export function namedPaths(
     const written = parseYaml(text, file)
     const { root } = flags['config.expand-env'] ? finishSteps(expandEnvironment(written, { file, env })) : written
 
+    // These may also be in a map with free keys
+    for (const { value } of secretReferencesIn(root)) pathsByKind.files.push(resolve(dirname(file), value.text))
     for (const setting of settingsIn(root)) {
       const kind = pathKindOf(setting)
       if (kind === null) continue

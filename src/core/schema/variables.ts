@@ -12,6 +12,8 @@ export type VariableUse = Readonly<{
   warnings: readonly string[]
   /** The variables whose values were inserted into secrets. */
   secretNames: readonly string[]
+  /** The paths of the secrets that come from no variable. */
+  writtenSecrets: readonly string[]
 }>
 
 /** The spellings of other programs: `${NAME}`, `${NAME:-default}` and `$(NAME)`. */
@@ -61,4 +63,6 @@ function referencedName(secret: string): string | null {
 export const variableUseOf = (reader: Reader, warnings: readonly string[]): VariableUse => ({
   warnings: [...otherSyntaxWarnings(reader), ...warnings],
   secretNames: Array.from(reader.secrets.keys()).flatMap((node) => node.variables ?? []),
+  writtenSecrets: Array.from(reader.secrets).flatMap(([{ text, variables = [] }, path]) =>
+ text === '' || variables.length > 0 ? [] : [path]),
 })

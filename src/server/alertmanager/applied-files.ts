@@ -1,12 +1,14 @@
 // Remembers the files of the configuration that the Alertmanager has applied. The nodes of a hive compare these, and
 // not the files on their disks, which a node may not have loaded yet.
 import { basename } from 'node:path'
+import { secretFilesOf } from '../../config/alertmanager/secret-files.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { crc32c } from '../../core/base/crc32c.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 
 export type AppliedFiles = Readonly<{
-  /** The configuration file as it was read, before its variables were replaced. */
+  /** The configuration file as it was read, before its variables were replaced, followed by its secrets. */
   content: Uint8Array
   /** Covers the variables too. */
   checksum: number
@@ -47,8 +49,9 @@ export class ReadRecorder implements ConfigFiles {
     const contentOf = (file: string): Uint8Array => this.#contents.get(file) ?? new Uint8Array()
     // Nodes may keep their files in different directories
     const templates = Array.from(this.#templatePaths, (file) => [basename(file), crc32c(contentOf(file))])
+    const secretFiles = secretFilesOf(path, decodeText(contentOf(path)))
     return {
-      content: contentOf(path),
+      content: Buffer.concat([path, ...secretFiles].map(contentOf)),
       checksum: crc32c(utf8Bytes(text)),
       templatesChecksum: crc32c(utf8Bytes(JSON.stringify(templates))),
     }

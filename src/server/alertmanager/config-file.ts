@@ -10,6 +10,7 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
+import { secretFilesOf } from '../../config/alertmanager/secret-files.ts'
 import type { ConfigFiles, ConfigSource } from '../../config/config-files.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
@@ -53,11 +54,12 @@ function readTemplateFile(files: ConfigFiles, path: string): string {
   }
 }
 
-/** A text that changes with the configuration file and its templates. Null if one of them cannot be read. */
+/** A text that changes with the configuration file, its secrets and its templates. Null if one cannot be read. */
 export function fingerprintOf(path: string, { templates }: AlertmanagerConfig, files: ConfigFiles): string | null {
   const ignoreWarning = (): void => {}
   try {
-    const paths = [path, ...templates.flatMap((pattern) => files.glob(pattern, ignoreWarning))]
+    const secretFiles = secretFilesOf(path, decodeText(files.readFile(path)))
+    const paths = [path, ...secretFiles, ...templates.flatMap((pattern) => files.glob(pattern, ignoreWarning))]
     return JSON.stringify(paths.map((filePath) => [filePath, crc32c(files.readFile(filePath))]))
   } catch {
     return null

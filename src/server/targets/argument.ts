@@ -22,7 +22,7 @@ export const isName = (text: string): boolean => /^[\p{L}\p{N}_.-]{1,100}$/u.tes
 /** Whether `--machine` accepts this text. Unlike other names, it may be any host, because that is its default. */
 export const isMachineName = (text: string): boolean => /^[\p{L}\p{N}_.:[\]-]{1,253}$/u.test(text)
 
-/** Whether `--team` accepts this text. It allows more than other names, because people also write this label by hand. */
+/** Whether `--team` accepts this text. It allows more than other names, because people also write it by hand. */
 export const isTeamName = (text: string): boolean => /^\P{C}{1,100}$/u.test(text) && text === text.trim()
 
 /** Matches an HTTP or HTTPS URL whose host has only the characters of names, IP addresses and ports. */

@@ -477,3 +477,26 @@ describe('pull', { timeout }, () => {
     expect(second.state.output).toMatch(/these differ: TOKEN\n[^]*Restarted/)
   })
 })
+
+describe('a member that is prepared for git', { timeout }, () => {
+  it.each(['join', 'pull'])(
+    'gives a machine its secrets and a .gitignore by %s, but not its repository',
+    async (verb) => {
+      const { first, second } = await twoMachines({ files: { '/etc/promhive/.git/config': '' } })
+      if (verb === 'pull') await second.join(first)
+      expect(second.read('/etc/promhive/.gitignore')).toBeNull()
+
+      const secretFile = '/etc/alertmanager/secrets/topic.secret'
+      const receivers =
+        'receivers: [{ webhook_configs: [{ url_file: token, payload: { topic_file: secrets/topic.secret } }] }]'
+      first.write('/etc/alertmanager/main.yml', `templates: ['*.tmpl']\n${receivers}`)
+      first.write('/etc/alertmanager/messages.tmpl', '')
+      first.write(secretFile, 'hidden')
+      await second[verb](first)
+
+      expect([second.read(secretFile), second.read('/etc/promhive/.git/config')]).toEqual(['hidden', null])
+      expect(second.read('/etc/promhive/.gitignore')).toContain('*.secret*')
+      expect(second.read('/etc/alertmanager/.gitignore')).toMatch(/^\/token$/m)
+    },
+  )
+})

@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSyn
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Route } from '../../../src/alerting/alertmanager/routing/route.ts'
+import { moveTemplates } from '../../../src/cli/git/moved-templates.ts'
 import { alertmanagerFile } from '../../../src/cli/init/alertmanager-file.ts'
 import { destinationsOf } from '../../../src/cli/init/destinations.ts'
 import { heartbeatRules } from '../../../src/cli/init/starter-rules.ts'
@@ -160,6 +161,40 @@ it('keeps every alert with the first receiver, in whichever order copies come an
   await notify('remove', 'pagerduty')
   await notify('remove', 'ann@example.org')
   expect([receiversOf(db1), receiversOf(router)]).toEqual([['team'], ['for-10.0.0.1', 'team']])
+})
+
+describe('a file that is prepared for git', () => {
+  function setUpPrepared() {
+    const setup = setUp(moveTemplates(currentFile)!.text)
+    const readSecret = (name: string): string => readFileSync(join(setup.directory, 'secrets', name), 'utf8')
+    return { ...setup, secrets: () => readdirSync(join(setup.directory, 'secrets')).map(readSecret).sort() }
+  }
+
+  it('gets neither the secret nor the templates of a channel, and is as before after its removal', async () => {
+    const { notify, read, secrets, path } = setUpPrepared()
+    const before = read()
+    chmodSync(path, 0o644)
+    await notify('add', '--slack=http://127.0.0.1:1/hidden4')
+    expect(read()).toMatch(
+      /api_url_file: secrets\/slack-\w+\.secret\n +title: '{{ template "promhive.slack.title" . }}'/,
+    )
+    // The heartbeat's URL is where the user has left it
+    expect(secrets()).toEqual(['http://127.0.0.1:1/hidden4\n'])
+    expect(await notify('add', '--slack=http://127.0.0.1:1/hidden4')).toContain('Nothing was changed')
+    expect(await notify('list')).toMatch(/^slack-\w+ +127.0.0.1:1 /m)
+
+    await notify('remove', 'slack')
+    expect([read(), secrets()]).toEqual([before, []])
+  })
+
+  it('keeps a secret while another channel has it', async () => {
+    const { notify, secrets } = setUpPrepared()
+    await notify('add', '--slack=http://127.0.0.1:1/hidden4')
+    await notify('add', '--slack=http://127.0.0.1:1/hidden4', '--team=shop')
+    await notify('remove', 'slack', '--team=none')
+    expect(secrets()).toEqual(['http://127.0.0.1:1/hidden4\n'])
+    expect(await notify('list')).toContain('of the team shop')
+  })
 })
 
 describe('a team', () => {

@@ -1,10 +1,11 @@
 // What a node does with the changes of another node's commands, on real files and without servers.
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { hashSync } from 'bcryptjs'
 import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { encodeChanges, noChanges, type SharedChanges, type SharedUser } from '../../../protocols/bus/shared-changes.ts'
+import { ServerFile } from '../../../src/cli/notify/server-file.ts'
 import { recordFiles } from '../../../src/cli/share/record.ts'
 import { takeChanges } from '../../../src/cli/share/take.ts'
 import type { ToolIo } from '../../../src/cli/tool/tool-io.ts'
@@ -71,6 +72,20 @@ describe('files', () => {
     expect(await a.take(c)).toBe('')
     expect([a.read(), c.read()]).toEqual([routes(two), routes(two)])
     expect(a.changes).toEqual(b.changes)
+  })
+
+  it('prepare a node for git, and bring and remove the secrets of its channels', async () => {
+    const [a, b] = [new Node(), new Node()]
+    a.command(routes(one))
+    const [secret] = new ServerFile(a.directory, io).separate().map((path) => relative(a.directory, path))
+    expect(await b.take(a)).toBe('')
+    for (const name of ['alertmanager.yml', 'messages.tmpl', secret!]) expect(b.read(name)).toBe(a.read(name))
+    expect([b.read(secret), statSync(b.path(secret!)).mode & 0o777]).toEqual(['http://127.0.0.1/one\n', 0o600])
+    expect(b.read('.gitignore')).toMatch(/^\/secrets\/$[^]*^\/secret$/m)
+
+    new ServerFile(a.directory, io).save(routes())
+    expect(await b.take(a)).toBe('')
+    expect(existsSync(b.path(secret!))).toBe(false)
   })
 
   it('do not go back to an earlier state', async () => {

@@ -51,7 +51,11 @@ describe('warnings', () => {
 
   it('does not examine inserted values, and knows which of them are secrets', () => {
     const files = { 'p.yml': jobs('bearer_token: ${env:A}', 'metrics_path: ${env:B}') }
-    expect(load(memoryFiles(files, { A: '$HUNTER', B: '/' })).variables).toEqual({ warnings: [], secretNames: ['A'] })
+    expect(load(memoryFiles(files, { A: '$HUNTER', B: '/' })).variables).toEqual({
+      warnings: [],
+      secretNames: ['A'],
+      writtenSecrets: [],
+    })
   })
 
   it('has the right position at each reload', () => {

@@ -1,6 +1,7 @@
 // `check service`: loads flags and files as `promhive serve` would. `systemctl reload` and an upgrade of the package
 // also run this.
 import { statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
@@ -13,6 +14,9 @@ import { checkHistory } from '../../../server/history.ts'
 import { loadUsable } from '../../../server/prometheus/configuration.ts'
 import { actedOnFlags, checkHiveMode, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
 import { memberFileOf } from '../../../storage/data-directory/member-file.ts'
+import type { Clone } from '../../git/clone.ts'
+import { exposedSecrets } from '../../git/exposed-secrets.ts'
+import { isPreparedForGit } from '../../git/ignore-file.ts'
 import { splitWords } from '../../init/systemd-words.ts'
 import { runningVariables, serviceEnvironment, type ServiceEnvironment } from '../../init/service-environment.ts'
 import { becomeServiceUser } from '../../init/service-user.ts'
@@ -31,11 +35,12 @@ import { checkWebConfig } from './web-config.ts'
  * @param isStrict also fails for time zones that tzdata lacks, and for invalid files of targets and dashboards. These
  * must not prevent a reload or an upgrade. It also gives advice on notifications, which would be repeated in the log at
  * each reload.
+ * @param clone is given for a directory that lacks its secrets on purpose.
  */
 export async function checkService(
   givenFlags: readonly string[],
   io: CheckIo,
-  { isStrict = false } = {},
+  { isStrict = false, clone = null }: Readonly<{ isStrict?: boolean; clone?: Clone | null }> = {},
 ): Promise<ExitCode> {
   const hasFlags = givenFlags.length > 0
   const environment = hasFlags ? currentEnvironment() : enterService(io)
@@ -43,14 +48,15 @@ export async function checkService(
   const usedNames = new Set<string>()
   const env: Environment = (name) => {
     usedNames.add(name)
-    return environment.next(name)
+    return (clone?.env ?? environment.next)(name)
   }
 
   // A mistake in an environment file may be the cause of an error, so it is also reported if the check throws
   let exitCode: ExitCode
   try {
     const args = hasFlags ? givenFlags : argumentsIn(environment)
-    exitCode = await checkFiles(args, { env, files: environment.files, isStrict }, io)
+    const lacks = clone?.lacks ?? (() => false)
+    exitCode = await checkFiles(args, { env, files: environment.files, isStrict, lacks }, io)
   } finally {
     const { errors, warnings } = syntaxFindings(environment.files, usedNames)
     printWarnings(warnings, io)
@@ -70,11 +76,16 @@ function printWarnings(warnings: readonly string[], io: CheckIo): void {
   for (const warning of warnings) io.printError(`WARNING: ${warning}`)
 }
 
-type CheckOptions = Readonly<{ env: Environment; files: ServiceEnvironment['files']; isStrict: boolean }>
+type CheckOptions = Readonly<{
+  env: Environment
+  files: ServiceEnvironment['files']
+  isStrict: boolean
+  lacks: Clone['lacks']
+}>
 
 async function checkFiles(
   args: readonly string[],
-  { env, files, isStrict }: CheckOptions,
+  { env, files, isStrict, lacks }: CheckOptions,
   io: CheckIo,
 ): Promise<ExitCode> {
   const parsed = parseServeFlags(args, { program: 'promhive serve', version: '' })
@@ -94,10 +105,10 @@ async function checkFiles(
     readSecrets(secretFile)
   }
   const writesSecret = flags['cluster.init'] && !io.exists(memberFileOf(settings.dataDirectory))
-  if (secretFile !== '' && !io.exists(secretFile) && !writesSecret)
+  if (secretFile !== '' && !io.exists(secretFile) && !writesSecret && !lacks(secretFile))
     printWarnings([`cannot find ${secretFile}: unless systemd provides it at the start, copy it from a member`], io)
   // The history is the samples in an object storage bucket
-  if (settings.hasHistory) {
+  if (settings.hasHistory && !lacks(flags['objstore.config-file'])) {
     checkHistory(settings, { read: io.readFile })
     const file = flags['objstore.config-file']
     const text = file === '' ? flags['objstore.config'] : decodeText(io.readFile(file))
@@ -109,7 +120,8 @@ async function checkFiles(
     io.printError(`${file} SUCCESS`)
   }
   // The path of a flag that is not set is ''
-  const distinctPaths = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
+  const distinctPaths = (...paths: string[]): string[] =>
+    [...new Set(paths)].filter((path) => path !== '' && !lacks(path))
 
   const source = { ...io, env }
   const loaded = loadUsable(settings, source)
@@ -127,6 +139,8 @@ async function checkFiles(
     const advice = isStrict ? notificationWarnings(config, retryForMs, loaded.config.scrapeJobs, source) : []
     report(file, [...warnings, ...advice], variables.secretNames)
   }
+
+  if (isStrict && isPreparedForGit(dirname(settings.configFile))) printWarnings(exposedSecrets(flags, source, '.'), io)
 
   const hasInvalidDashboards = isStrict && checkServerDashboards(settings, io) !== exitCodes.success
 

@@ -1,0 +1,78 @@
+// The secrets that alertmanager.yml keeps in files of their own, so that it can be in git:
+//
+//   api_url_file: secrets/slack-3f9a1c.secret      is loaded as      api_url: "‹the text of that file›"
+//
+// Other files that a setting names are read for each notification, as in Alertmanager. These are read with the
+// configuration instead. So a missing one fails the start or the reload, and not the first page. And it works for every
+// key, although Alertmanager has no `…_file` for some secrets, such as the URL of a proxy.
+import { decodeText } from '../../core/base/text-file.ts'
+import { messageOf } from '../../core/base/errors.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
+import { printJson } from '../../core/yaml/flow.ts'
+import { pairsIn, replaceScalars } from '../../core/yaml/scalar-edit.ts'
+import { parseYaml, type YamlNode, type YamlScalar } from '../../core/yaml/tree.ts'
+import { baseDirectoryOf, type ConfigFiles } from '../config-files.ts'
+import { secretsDirectory, secretSuffix } from '../init-layout.ts'
+import { rootPath } from '../places.ts'
+
+export const fileKeySuffix = '_file'
+const secretPath = new RegExp(`^${secretsDirectory}/[\\w-]+\\${secretSuffix}$`)
+
+/** @param path relative to the directory of alertmanager.yml. */
+export const isSecretFile = (path: string): boolean => secretPath.test(path)
+
+export type SecretReference = Readonly<{ key: YamlScalar; value: YamlScalar }>
+/** `key` lacks `fileKeySuffix`. `file` is relative to the directory of alertmanager.yml. */
+export type StoredSecret = Readonly<{ key: string; file: string; text: string }>
+
+export function secretReferencesIn(root: YamlNode): SecretReference[] {
+  return pairsIn(root).filter(({ key, value }) => key.text.endsWith(fileKeySuffix) && isSecretFile(value.text))
+}
+
+/** The paths of the files with the secrets of the alertmanager.yml that has this path and text. */
+export function secretFilesOf(path: string, text: string): string[] {
+  if (!text.includes(secretSuffix)) return []
+  return [...new Set(secretReferencesIn(parseYaml(text, path).root).map(({ value }) => beside(path, value.text)))]
+}
+
+function beside(path: string, file: string): string {
+  const directory = baseDirectoryOf(path)
+  return directory === '' ? file : `${directory.replace(/\/$/, '')}/${file}`
+}
+
+export type TextWithSecrets = Readonly<{
+  /** Each line keeps its number. */
+  text: string
+  secrets: readonly StoredSecret[]
+  problems: readonly ConfigProblem[]
+}>
+
+/** Puts the secrets in the place of their files. */
+export function withSecrets(path: string, text: string, readFile: ConfigFiles['readFile']): TextWithSecrets {
+  if (!text.includes(secretSuffix)) return { text, secrets: [], problems: [] }
+
+  const tree = parseYaml(text, path)
+  const replacements = new Map<YamlScalar, string>()
+  const secrets: StoredSecret[] = []
+  const problems: ConfigProblem[] = []
+  for (const { key, value } of secretReferencesIn(tree.root)) {
+    const report = (why: string): void => {
+      const message = `cannot read the secret ${value.text}: ${why}`
+      const hint = 'git does not have this file. Copy it from another node or from a backup, or delete this channel'
+      problems.push({ file: path, ...tree.place(value.at), path: rootPath, message, hint })
+    }
+    let secret: string
+    try {
+      secret = decodeText(readFile(beside(path, value.text))).replace(/[\r\n]+$/, '')
+    } catch (thrown) {
+      report(messageOf(thrown))
+      continue
+    }
+    if (secret === '') report('the file is empty')
+
+    const name = key.text.slice(0, -fileKeySuffix.length)
+    replacements.set(key, key.plain ? name : printJson(name)).set(value, printJson(secret))
+    secrets.push({ key: name, file: value.text, text: secret })
+  }
+  return { text: replaceScalars(text, replacements), secrets, problems }
+}
