@@ -101,6 +101,32 @@ scrape_configs: [{ job_name: node, file_sd_configs: [{ files: [targets/machines/
     expect(instances.map((instance) => pattern.test(instance))).toEqual([true, true, false])
   })
 
+  it('marks a silence as public maintenance, and takes that back', async () => {
+    const windows = async () => (await (await fetch(`${server.url}/api/promhive/maintenance`)).json()).data.windows
+    const page = await open('silences')
+    await page.getByRole('button', { name: 'New silence' }).first().click()
+    await page.getByRole('textbox', { name: 'Matchers' }).fill('job="node"')
+    await page.getByLabel('Your name').fill('ann')
+    await page.getByLabel('Comment').fill('kernel')
+    const mark = page.getByRole('checkbox', { name: 'Maintenance' })
+    await page.getByText('Every day').click()
+    expect(await mark.isChecked()).toBe(true)
+    await page.getByText('Once').click()
+    expect(await mark.isChecked()).toBe(false)
+
+    await mark.check()
+    await page.getByLabel('Public text').fill('Faster servers')
+    await expectFits(page, 'silence-maintenance')
+    await expectAccessible(page)
+    await page.getByRole('button', { name: /^Silence for/ }).click()
+    await eventually(windows).toMatchObject([{ matchers: '{job="node"}', publicText: 'Faster servers' }])
+
+    await page.getByRole('listitem').filter({ hasText: 'public maintenance' }).getByText('Edit').click()
+    await mark.uncheck()
+    await page.getByRole('button', { name: /^Silence for/ }).click()
+    await eventually(windows).toEqual([])
+  })
+
   it('names the file of a rule, instead of saving a second one', async () => {
     const page = await open('rules')
     await page.locator('a[href^="draft?name=HighLoad"]').dispatchEvent('click')
