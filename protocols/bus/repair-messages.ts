@@ -33,6 +33,8 @@ export type ReplicaSummary = Readonly<{
   deletions: number
   /** Set if retention rules act, or have acted, on the replica: it may lack samples before these cutoffs. */
   cutoffs?: Cutoffs | undefined
+  /** Set if the node keeps the series of availability for long, for which it has cutoffs without a file of rules. */
+  hasExtension?: true
 }>
 
 /** What the import of a block adds to each shard that has series in it, while the hive has this number of shards. */

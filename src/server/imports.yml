@@ -15,6 +15,7 @@
     src/storage,
     actors,
     src/analysis/incidents,
+    src/analysis/availability,
     src/analysis/status-page,
     src/analysis/backtest,
     src/replication,

@@ -100,9 +100,9 @@ export class ReplicaComparison {
    * The cutoffs that counts must respect. None once no member has retention rules any more, so that a repair restores
    * the samples that another replica still has.
    */
-  #cutoffsOf({ cutoffs = [] }: ReplicaSummary): Cutoffs {
+  #cutoffsOf({ cutoffs = [], hasExtension }: ReplicaSummary): Cutoffs {
     const hasRules = currentNodes(this.#deps.membership.table).some((node) => node.retentionRules !== undefined)
-    return hasRules || this.#deps.workers.blockOptions.extension !== undefined ? cutoffs : []
+    return hasRules || hasExtension ? cutoffs : []
   }
 
   /** Runs an operation on a replica that has reached the end of the log. */

@@ -7,6 +7,7 @@ import { keptObjectiveMetricNames } from '../../../protocols/http/objectives.ts'
 import type { KeptHistory } from '../../analysis/availability/kept-history.ts'
 import { availabilityMetricNames, availabilityMetrics } from '../../analysis/availability/series.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { smallest } from '../../core/base/extremes.ts'
 import { count, flag, object } from '../../core/base/shape.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -115,7 +116,7 @@ export class AvailabilityRetention implements KeptAvailabilityBackend, KeptHisto
       const index = findRule(labelsOf(name))
       return index === null ? blocks.retentionMs || Infinity : rules[index]!.timeMs
     })
-    const timeMs = Math.min(...timesMs)
+    const timeMs = smallest(timesMs)
 
     const limits: string[] = []
     if (isOn && timeMs < availabilityExtension.timeMs)

@@ -666,10 +666,6 @@ export class StorageWorkers {
     )
   }
 
-  get blockOptions(): WorkerSetup['blocks'] {
-    return this.#options.setup.blocks
-  }
-
   async setBlockOptions(blocks: WorkerSetup['blocks']): Promise<void> {
     this.#options = { ...this.#options, setup: { ...this.#options.setup, blocks } } // for workers that restart
     await this.requestAll(operations.setBlockOptions, blocks)

@@ -23,6 +23,8 @@ export type ExpiredSamplesDependencies = Readonly<{
 }>
 
 export class ExpiredSamples {
+  /** Whether an extension of the retention gives cutoffs, also without a file of rules. */
+  hasExtension = false
   readonly #onChange: () => void
   readonly #isWaiting: ExpiredSamplesDependencies['isWaiting']
   /**
@@ -44,7 +46,8 @@ export class ExpiredSamples {
     return this.#cutoffs
   }
 
-  configure({ cutoffs = null, settledForeignBlocks = [] }: BlockOptions): void {
+  configure({ cutoffs = null, settledForeignBlocks = [], extension }: BlockOptions): void {
+    this.hasExtension = extension !== undefined
     if (settledForeignBlocks.join() !== [...this.#settledForeign].join()) {
       this.#settledForeign = new Set(settledForeignBlocks)
       this.#onChange()

@@ -132,5 +132,6 @@ function summaryOf({ blocks, manifests }: WorkerState, shard: Shard): ReplicaSum
     settled: { startMs: manifests.of(shard.id).expiredMs, endMs: headFromMs(shard) - 1 },
     deletions: shard.deletions,
     cutoffs: blocks.expired.cutoffs ?? manifests.of(shard.id).cutoffs,
+    ...(blocks.expired.hasExtension && { hasExtension: true }),
   }
 }
