@@ -7,7 +7,7 @@ import type { Handlers, RequestContext, WorkerState } from '../../src/storage/sh
 import { compareLabels, compareText, type Labels, sortedUnion } from '../../src/core/model/labels.ts'
 import { packLabels } from '../../src/core/model/packed-labels.ts'
 import { compileMatchers, type CompiledMatcher } from '../../src/core/model/matching.ts'
-import { readRuns } from '../../src/core/model/sample-runs.ts'
+import { readRuns } from '../../src/core/model/runs/sample-runs.ts'
 import { SampleColumns, type SeriesSource } from '../../src/core/model/samples.ts'
 import { isStaleAt, staleNaN } from '../../src/core/model/staleness.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'

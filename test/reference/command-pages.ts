@@ -11,6 +11,7 @@ import { completionCommand } from '../../src/cli/completion/command.ts'
 import { exportCommand } from '../../src/cli/export/command.ts'
 import { initCommand } from '../../src/cli/init/command.ts'
 import { joinCommand } from '../../src/cli/join/commands.ts'
+import { reportCommand } from '../../src/cli/report/command.ts'
 import { keepAvailabilityCommand } from '../../src/cli/keep-availability/command.ts'
 import { maintenanceCommand } from '../../src/cli/maintenance/command.ts'
 import { migrateCommand } from '../../src/cli/migrate/command.ts'
@@ -47,6 +48,7 @@ export function toolEntries(): Readonly<{ single: readonly Entry[]; families: re
     user: userCommand(io),
     maintenance: maintenanceCommand(io),
     status: statusCommand(io),
+    report: reportCommand(io),
     dismiss: dismissCommand(io),
     'keep-availability': keepAvailabilityCommand(io),
     check: checkCommand(io, () => {}),

@@ -5,7 +5,7 @@
 //   on time   the rest
 import type { CronRuns } from '../../../protocols/http/availability.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
-import type { Runs } from '../../core/model/sample-runs.ts'
+import type { Runs } from '../../core/model/runs/sample-runs.ts'
 
 type CronMetric = 'deadline' | 'lastReport' | 'lastSuccess'
 /** The samples of these metrics (series.ts), whose values are times in seconds, and when they belong to the job. */

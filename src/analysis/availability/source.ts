@@ -4,7 +4,7 @@ import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
-import type { Runs } from '../../core/model/sample-runs.ts'
+import type { Runs } from '../../core/model/runs/sample-runs.ts'
 import type { FormerName } from '../../core/model/targets/setting-labels.ts'
 
 export type Selector = readonly Matcher[]

@@ -1,4 +1,5 @@
 // Times in which a target's state is known. A list of spans is sorted and has no overlaps, and its gaps are unknown.
+import { smallest } from '../../core/base/extremes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 
 export type Span = Readonly<{
@@ -37,7 +38,7 @@ function merge(a: readonly Span[], b: readonly Span[], choose: (a: Span, b: Span
   for (let i = 0, j = 0; i < a.length || j < b.length;) {
     const next = [a[i], b[j]].filter((span) => span !== undefined)
     const [first, second] = next.filter(({ startMs }) => startMs <= atMs)
-    const endMs = Math.min(...next.map((span) => (span.startMs > atMs ? span.startMs : span.endMs)))
+    const endMs = smallest(next.map((span) => (span.startMs > atMs ? span.startMs : span.endMs)))
     if (first !== undefined) {
       const chosen = second === undefined ? first : choose(first, second)
       appendSpan(merged, { ...chosen, startMs: atMs, endMs })

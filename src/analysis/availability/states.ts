@@ -10,7 +10,7 @@
 import { clamp } from '../../core/base/extremes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
-import { wholeSeconds, type Runs } from '../../core/model/sample-runs.ts'
+import { wholeSeconds, type Runs } from '../../core/model/runs/sample-runs.ts'
 import { appendSpan, type Span } from './spans.ts'
 
 export type StatesInput = Readonly<{
@@ -119,7 +119,8 @@ function recordedMs({ firstTimes, lastTimes, values }: Runs, timeMs: number): nu
 function evidentIntervalMs(checks: Runs, run: number, index: number): number {
   const distanceMs = (offset: number): number =>
     1000 * clamp(wholeSeconds(distanceAfter(checks, run, index + offset)), 1, Infinity)
-  const [afterMs, beforeMs] = [distanceMs(0), distanceMs(-1)]
+  const afterMs = distanceMs(0)
+  const beforeMs = distanceMs(-1)
 
   if (isSameInterval(afterMs, beforeMs) || isSameInterval(afterMs, distanceMs(1))) return afterMs
   return isSameInterval(beforeMs, distanceMs(-2)) ? beforeMs : Math.min(beforeMs, assumedIntervalMs)

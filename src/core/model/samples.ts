@@ -4,7 +4,6 @@ import type { ReusedBuckets } from './bucket-pool.ts'
 import type { Histogram } from './histogram.ts'
 import type { Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
-import type { Runs } from './sample-runs.ts'
 
 /**
  * Samples of one series in columns, sorted by time. One object is reused for many series, so that nothing is allocated
@@ -178,6 +177,14 @@ export function lastWindowEnd({ firstEndMs, stepMs, widthMs }: StepWindows, time
   return firstEndMs + Math.floor((timeMs + widthMs - firstEndMs) / stepMs) * stepMs
 }
 
+/** Columns with an entry for each run (runs/sample-runs.ts), sorted by time. Each NaN is a run of its own. */
+export type Runs = Readonly<{
+  firstTimes: Float64Array
+  lastTimes: Float64Array
+  counts: Float64Array
+  values: Float64Array
+}>
+
 /**
  * The series that a selector has found, without duplicates, in the order of their creation if this is known.
  * Valid until the next `select` on the same source.
@@ -191,7 +198,7 @@ export interface SeriesSet {
   readonly isInCreationOrder?: boolean
   /** Replaces the content of `into` by the samples of a series within the range of the query. */
   read(index: number, into: SampleColumns): void
-  /** A fast path for `readRuns` (sample-runs.ts). Null if it does not apply to this series. */
+  /** A fast path for `readRuns` (runs/sample-runs.ts). Null if it does not apply to this series. */
   runs?(index: number, scratch: SampleColumns): Runs | null
   /** Frees the set's memory before its query ends. It must not be read afterwards. */
   close?(): void

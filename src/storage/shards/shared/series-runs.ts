@@ -1,7 +1,7 @@
-// Runs (src/core/model/sample-runs.ts) as the response to a request for samples: the first sample of each run, and two
-// more columns. A source that does not know runs returns all samples instead, so a reader must accept both.
+// Runs (src/core/model/runs/) as the response to a request for samples: the first sample of each run, and two more
+// columns. A source that does not know runs returns all samples instead, so a reader must accept both.
 import type { Labels } from '../../../core/model/labels.ts'
-import { runsOfSamples, type Runs } from '../../../core/model/sample-runs.ts'
+import { runsOfSamples, type Runs } from '../../../core/model/runs/sample-runs.ts'
 import type { SeriesColumns } from './operations.ts'
 
 export function seriesOfRuns(labels: Labels, { firstTimes, lastTimes, counts, values }: Runs): SeriesColumns {

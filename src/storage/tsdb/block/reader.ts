@@ -13,7 +13,7 @@ import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { type Matcher, matchersKey } from '../../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
-import { joinRuns, RunsBuilder, type Runs } from '../../../core/model/sample-runs.ts'
+import { joinRuns, RunsBuilder, type Runs } from '../../../core/model/runs/sample-runs.ts'
 import { lastWindowEnd, moveSample, nextWindowStart } from '../../../core/model/samples.ts'
 import type {
   SampleColumns,

@@ -1,6 +1,6 @@
-// Caches the runs (src/core/model/sample-runs.ts) that series have in one range of a block. It lives in the cache of
+// Caches the runs (src/core/model/runs/) that series have in one range of a block. It lives in the cache of
 // summaries, and like them stays valid as long as its block is open.
-import type { Runs } from '../../../core/model/sample-runs.ts'
+import type { Runs } from '../../../core/model/runs/sample-runs.ts'
 
 /** The memory of an entry of the map, with its array. */
 const entryBytes = 200

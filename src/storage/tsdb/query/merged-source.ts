@@ -11,7 +11,7 @@ import { peakReserver, type ReservePeak } from '../../../core/base/query-memory/
 import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Labels } from '../../../core/model/labels.ts'
-import { joinRuns, readRuns, type Runs } from '../../../core/model/sample-runs.ts'
+import { joinRuns, readRuns, type Runs } from '../../../core/model/runs/sample-runs.ts'
 import { returnColumns, SampleColumns, takeColumns } from '../../../core/model/samples.ts'
 import type { SelectHints, SelectQuery, SeriesOutline, SeriesSet, SeriesSource } from '../../../core/model/samples.ts'
 import type { Head } from '../head/head.ts'

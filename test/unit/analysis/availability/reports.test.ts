@@ -7,7 +7,7 @@ import { Cancel } from '../../../../src/core/base/cancel.ts'
 import { PromhiveError } from '../../../../src/core/base/errors.ts'
 import { labelsFromObject, labelValue } from '../../../../src/core/model/labels.ts'
 import { compileMatchers } from '../../../../src/core/model/matching.ts'
-import { runsOfSamples } from '../../../../src/core/model/sample-runs.ts'
+import { runsOfSamples } from '../../../../src/core/model/runs/sample-runs.ts'
 
 const midnightMs = Date.parse('2027-01-09T00:00:00Z')
 const at = (minute: number) => midnightMs + minute * 60_000

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { availabilityPercent, printPercent } from '../../../../protocols/http/availability.ts'
 import { statesOf } from '../../../../src/analysis/availability/states.ts'
-import { noRuns, runsOfSamples } from '../../../../src/core/model/sample-runs.ts'
+import { noRuns, runsOfSamples } from '../../../../src/core/model/runs/sample-runs.ts'
 
 const always = { startMs: -Infinity, endMs: Infinity }
 const runsOf = (samples: readonly (readonly number[])[]) =>

@@ -1,7 +1,7 @@
 // The runs that a block gives without decoding its steady chunks, beside the samples that were written.
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { readRuns, wholeSeconds } from '../../../../src/core/model/sample-runs.ts'
+import { readRuns, wholeSeconds } from '../../../../src/core/model/runs/sample-runs.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
 import { newCompaction } from '../../../../src/storage/tsdb/block/meta.ts'
 import { PageCache } from '../../../../src/storage/tsdb/block/pages.ts'

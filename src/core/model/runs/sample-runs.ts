@@ -5,15 +5,9 @@
 //   runs      ├─────────┤ ├───┤ ├─┤         ├─────┤
 //
 // Only the times of the samples inside a run are lost, and these by no more than their jitter.
-import type { SampleColumns, SeriesSet } from './samples.ts'
+import type { Runs, SampleColumns, SeriesSet } from '../samples.ts'
 
-/** Columns with an entry for each run, sorted by time. A NaN, such as a staleness marker, is a run of its own. */
-export type Runs = Readonly<{
-  firstTimes: Float64Array
-  lastTimes: Float64Array
-  counts: Float64Array
-  values: Float64Array
-}>
+export type { Runs }
 
 export const wholeSeconds = (ms: number): number => Math.round(ms / 1000)
 
