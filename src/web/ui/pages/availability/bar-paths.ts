@@ -39,7 +39,8 @@ export function partHeights(amounts: Amounts): Amounts {
   if (total === 0) return { ...amounts, unknown: usualHeight }
 
   const baseOf = (amount: number): number => (amount > 0 ? troubleHeightMin : 0)
-  const [downBase, maintenanceBase] = [baseOf(amounts.down), baseOf(amounts.maintenance)]
+  const downBase = baseOf(amounts.down)
+  const maintenanceBase = baseOf(amounts.maintenance)
   const rest = (amounts.down > 0 ? fullHeight : usualHeight) - downBase - maintenanceBase
   const partOf = (amount: number): number => Math.round((rest * amount) / total)
   return {
