@@ -25,7 +25,7 @@ export abstract class Database {
   readonly #directory = temporaryDirectory()
   readonly #processes: Process[] = []
   #server: Process | undefined
-  #workTimer: NodeJS.Timeout | undefined
+  #stopWorking = (): void => {}
   protected readonly path = this.#directory.path
   readonly port: number
 
@@ -83,7 +83,8 @@ export abstract class Database {
 
   /** Works every five seconds until the database is closed. Like an application, it carries on after an error. */
   keepWorking(): void {
-    this.#workTimer = setInterval(() => void this.work().catch(() => {}), 5_000)
+    const timer = setInterval(() => void this.work().catch(() => {}), 5_000)
+    this.#stopWorking = () => clearInterval(timer)
   }
 
   async start(): Promise<void> {
@@ -107,7 +108,7 @@ export abstract class Database {
 
   async close(): Promise<void> {
     open.delete(this)
-    clearInterval(this.#workTimer)
+    this.#stopWorking()
     await this.stop()
     await Promise.all(this.#processes.map((one) => one.stop('SIGKILL')))
     this.#directory.remove()
