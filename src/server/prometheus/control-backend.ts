@@ -59,7 +59,9 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
 /** Whether a configured group is not running. Compares counts by name, because file paths may differ between nodes. */
 function lacksGroups(running: readonly Pick<RuleGroup, 'name'>[], configured: readonly RuleGroup[]): boolean {
   const runningByName = Map.groupBy(running, ({ name }) => name)
-  for (const [name, configuredGroups] of Map.groupBy(configured, ({ name }) => name)) {
+  // The group of a service is not listed while it is dormant
+  const expected = configured.filter(({ needsMetric }) => needsMetric === undefined)
+  for (const [name, configuredGroups] of Map.groupBy(expected, ({ name }) => name)) {
     const runningCount = runningByName.get(name)?.length ?? 0
     if (runningCount < configuredGroups.length) return true
   }
