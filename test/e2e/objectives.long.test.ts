@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
-import { freePort, missingPrograms, Process, temporaryDirectory } from '../support/processes.ts'
+import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
@@ -31,6 +31,7 @@ describe.skipIf(missing)(`objectives ${missing}`, { timeout: 300_000 }, () => {
           pages.push(`${labels.alertname} ${labels.instance}`)
     } else if (request.url === '/metrics') {
       const seconds = process.uptime()
+      response.setHeader('Content-Type', 'text/plain')
       response.write(`requests_total{code="200"} ${seconds * 9_996}\nrequests_total{code="500"} ${seconds * 4}\n`)
     } else if (!isShopUp) response.statusCode = 502
     response.end()
@@ -68,8 +69,9 @@ describe.skipIf(missing)(`objectives ${missing}`, { timeout: 300_000 }, () => {
     const objective =
       '{ name: search, objective: 99.99, failed: \'requests_total{code="500"}\', total: requests_total }'
     writeFileSync(join(cwd, 'rules/objectives.yml'), `groups: [{ name: shop, objectives: [${objective}] }]`)
-    server = new Process('sh', ['-c', 'cd "$0" && exec "$@" start', cwd, node, program])
-    await eventually(() => query('promhive_check_objective_ratio').catch(() => [])).toHaveLength(3)
+    server = new Process('sh', ['-c', 'cd "$0" && exec "$@" start --web.enable-config-api', cwd, node, program])
+    const objectives = () => query('promhive_check_objective_ratio').catch(() => [])
+    await until('all checks have run', async () => (await objectives()).length === 3, 120_000)
   }, 240_000)
 
   afterAll(async () => {

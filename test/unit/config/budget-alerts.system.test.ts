@@ -132,10 +132,13 @@ it.runIf(isLong).for([
   expect(messages['low-severity'][0].labels.severity).toBe('warning')
 })
 
-it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])('an outage and two reboots page once each: %o', async ({ isHive }) => {
-  const { outage, 'two-reboots': reboots } = table
-  await check({ outage, reboots }, { rules: ['SiteDown', fast, slow], minutes: 22, isHive })
-})
+it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])(
+  'an outage and two reboots page once each: %o',
+  async ({ isHive }) => {
+    const { outage, 'two-reboots': reboots } = table
+    await check({ outage, reboots }, { rules: ['SiteDown', fast, slow], minutes: 22, isHive })
+  },
+)
 
 it.runIf(isLong)('the budget pages for a long outage if no other rule does, and resolves afterwards', async () => {
   const outage = { history: down(10), pages: [fast], firstAt: [300, 350] }
