@@ -213,7 +213,7 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await page.goto(`${volume.url}/dashboard?uid=promhive-sites&from=now-15m&var-instance=store`)
     await panelsSettled(page)
     expect(await page.locator('[data-panel]', { hasText: 'Availability' }).innerText()).toMatch(
-      /store\s+\d\d?(\.\d+)?\s*%/,
+      /store .*unknown\s+\d\d?(\.\d+)?\s*%/,
     )
     await pictures('renamed')
 

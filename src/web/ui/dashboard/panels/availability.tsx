@@ -1,6 +1,6 @@
 // A panel with the figures of the report of availability, for the checks that a variable chooses.
 import { availabilityPath, reportedKinds, type AvailabilityReport } from '../../../../../protocols/http/availability.ts'
-import { distinctionsOf, figureNotes, figureText, minuteText, shortName, worstFirst } from '../../availability/texts.ts'
+import { distinctionsOf, figureNotes, figureText, minuteText, worstFirst } from '../../availability/texts.ts'
 import { ShareBar } from '../../parts/share-bar.tsx'
 import { callApi, formOf } from '../../server/api.ts'
 import { isReliable, useLoad } from '../../server/load.ts'
@@ -10,6 +10,9 @@ import styles from './panel-availability.module.css'
 import type { PanelProps } from './props.ts'
 
 const checkedKinds = reportedKinds.filter((kind) => kind !== 'machine' && kind !== 'exporter')
+
+/** As in the legends of the other panels. */
+const withoutScheme = (name: string): string => name.replace(/^https?:\/\//, '')
 
 export default function AvailabilityPanel({ panel, shown, scope, time }: PanelProps) {
   const variable = scope[panel.options.checksVariable ?? ''] ?? allValue
@@ -27,6 +30,8 @@ export default function AvailabilityPanel({ panel, shown, scope, time }: PanelPr
   if (report.targets.length === 0) return isReliable(loaded) ? <Message title="No data" /> : null
 
   const distinctions = distinctionsOf(report.targets)
+  const byAddress = Map.groupBy(new Set(report.targets.map(({ name }) => name)), withoutScheme)
+  const nameOf = (name: string): string => (byAddress.get(withoutScheme(name))!.length > 1 ? name : withoutScheme(name))
   const { dataStartMs } = report
   return (
     <div class={styles.panel} tabIndex={0} role="group" aria-label="Availability of each check">
@@ -38,7 +43,7 @@ export default function AvailabilityPanel({ panel, shown, scope, time }: PanelPr
           <li key={target.id}>
             <span>
               <a href={`availability?${formOf({ ...period, search: target.name, open: target.id }).toString()}`}>
-                {shortName(target)} {distinctions.get(target.id)}
+                {nameOf(target.name)} {distinctions.get(target.id)}
               </a>{' '}
               <small>{figureNotes(target).join(' · ')}</small>
             </span>
