@@ -9,8 +9,8 @@ rows:
         noDataText: unknown
         queries:
           up: nginx_up{instance="$instance"}
-      - title: Dropped connections
-        description: Accepted and closed at once within this time range, usually because worker_connections is reached.
+      - title: Dropped
+        description: Connections closed at once within this time range, usually because worker_connections is reached.
         kind: stat
         thresholds: { orange: 1, red: 100 }
         queries:

@@ -41,6 +41,7 @@ it.each(services())('$name says how its exporter is recognized', (service) => {
   expect(otherKeys(service, 'name title port prefix metric up dashboard')).toEqual([])
   expect(service).toMatchObject({ title: expect.any(String), port: expect.any(Number) })
   expect(service.metric.startsWith(service.prefix)).toBe(true)
+  expect(serviceFile(service.name, 'dashboard.yml') !== null).toBe(service.dashboard === `promhive-${service.name}`)
 })
 
 describe.each(servicesWith('rules.yml'))('the alerts of $name', ({ name }) => {
