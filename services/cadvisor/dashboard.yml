@@ -38,7 +38,7 @@ rows:
         queries:
           killed: >-
             sum(delta(max by (name) (container_oom_events_total{instance="$instance", name!=""})[$__range:1m]) > bool 0)
-      - title: Nearest memory limit
+      - title: Memory limit
         description: The largest share that a container uses of its limit.
         kind: stat
         unit: percentunit
