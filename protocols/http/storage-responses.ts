@@ -1,5 +1,5 @@
 // The responses of /api/promhive/storage*: what takes the space of one server's or node's disk, and how long it lasts.
-import type { RulePreview } from './retention-preview.ts'
+import type { RulePreview } from './usage/retention-preview.ts'
 import type { RetentionRulesStatus } from './retention-rules.ts'
 
 export type SpaceKind = 'blocks' | 'denseBlocks' | 'head' | 'log' | 'snapshots' | 'bucketCache' | 'other'

@@ -6,7 +6,7 @@ rules:
     src/core/model,
     protocols/bus,
     protocols/http/deliveries.ts,
-    protocols/http/objectives.ts,
+    protocols/http/availability/objectives.ts,
     protocols/http/rules,
     protocols/http/value-label.ts,
     protocols/http/similar-names.ts,

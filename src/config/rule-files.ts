@@ -4,7 +4,7 @@
 //
 // Names such as 'rulefmt.Rule' are Prometheus' Go types, which appear in error messages. Generators (`Steps`) yield now
 // and then, so that a reload does not block the server. A `Reader` collects problems with their positions in the file.
-import type { ObjectiveDefinition } from '../../protocols/http/objectives.ts'
+import type { ObjectiveDefinition } from '../../protocols/http/availability/objectives.ts'
 import { appendAll } from '../core/base/append-all.ts'
 import { crc32c } from '../core/base/crc32c.ts'
 import { finishSteps, type Steps } from '../core/base/steps.ts'

@@ -15,4 +15,11 @@ pushgateway:
 ha-pairs: [src/core/base, src/core/model, protocols]
 receiver: [src/core/base, src/core/model, protocols, src/ingest/ha-pairs]
 checks:
-  [src/core/base, src/core/model, src/core/ports, protocols/bus, protocols/http/checks.ts, protocols/http/objectives.ts]
+  [
+    src/core/base,
+    src/core/model,
+    src/core/ports,
+    protocols/bus,
+    protocols/http/checks.ts,
+    protocols/http/availability/objectives.ts,
+  ]

@@ -1,22 +1,18 @@
 // Keeps the annotations of graphs. The nodes of a hive share them, and backups have them.
 import { SharedRecords, type RecordKind, type RecordsDependencies } from '../../cluster/shared-state/records.ts'
 import type { StateRegistry } from '../../cluster/shared-state/registry.ts'
-import type { Annotation } from '../../protocols/http/annotations.ts'
+import type { Annotation } from '../../protocols/http/dashboards/annotations.ts'
 import { sharedRecordsFolder } from '../../protocols/http/backup-responses.ts'
 import { PromhiveError } from '../core/base/errors.ts'
 import { count, flag, list, object, text } from '../core/base/shape.ts'
 import { dayMs } from '../core/base/time/units.ts'
 import type { Random } from '../core/ports/random.ts'
-import type {
-  AnnotationAuthor,
-  AnnotationContent,
-  AnnotationsBackend,
-  OwnedAnnotation,
-} from '../web/api/prometheus/annotations/routes.ts'
+import type { AnnotationContent } from '../web/api/prometheus/annotations/bodies.ts'
+import type { AnnotationAuthor, AnnotationsBackend, OwnedAnnotation } from '../web/api/prometheus/annotations/routes.ts'
 
 const keptMs = 400 * dayMs
 /** Beyond this number, the annotations that were added first are forgotten. */
-export const annotationsMax = 5_000
+const annotationsMax = 5_000
 /** For each tenant, so that a script in a loop cannot displace all earlier annotations before somebody notices it. */
 export const annotationsPerDayMax = 500
 /** Ids are random, so that nodes need not agree on the next one. They stay exact in every JSON parser. */

@@ -24,7 +24,7 @@ describe.skipIf(missing)(`objectives ${missing}`, { timeout: 300_000 }, () => {
   let url, origin, server
 
   /** The shop with its exporter, and the pager. */
-  const peer = createServer(async (request, response) => {
+  async function respond(request, response) {
     if (request.url === '/pager') {
       for (const { status, labels } of (await json(request)).alerts)
         if (status === 'firing' && /Budget|SiteDown/.test(labels.alertname))
@@ -35,7 +35,8 @@ describe.skipIf(missing)(`objectives ${missing}`, { timeout: 300_000 }, () => {
       response.write(`requests_total{code="200"} ${seconds * 9_996}\nrequests_total{code="500"} ${seconds * 4}\n`)
     } else if (!isShopUp) response.statusCode = 502
     response.end()
-  })
+  }
+  const peer = createServer((request, response) => void respond(request, response))
   const query = async (text: string) =>
     (await (await fetch(`${url}/api/v1/query?query=${encodeURIComponent(text)}`)).json()).data.result
 

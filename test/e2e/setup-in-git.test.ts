@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { alertmanagerFile } from '../../src/cli/init/alertmanager-file.ts'
 import { destinationsOf } from '../../src/cli/init/destinations.ts'
-import { setupDirectory } from '../support/setup-directory.ts'
+import { setupDirectory } from '../support/host/setup-directory.ts'
 
 // Nothing is sent. The proxy is on loopback too, but is used only for other hosts
 const url = 'http://127.0.0.1:1'

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { pageFiles } from '../../src/analysis/status-page/files/page-files.ts'
 import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { missingPrograms } from '../support/processes.ts'
-import { brokenStatus, healthyStatus } from '../support/status-page.ts'
+import { brokenStatus, healthyStatus } from '../support/availability/status-page.ts'
 
 const missing = missingPrograms('chromium')
 const minuteMs = 60_000

@@ -12,7 +12,7 @@ import { pageFiles } from '../../src/analysis/status-page/files/page-files.ts'
 import { expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
-import { brokenStatus } from '../support/status-page.ts'
+import { brokenStatus } from '../support/availability/status-page.ts'
 
 const missing = missingPrograms('chromium')
 const run = promisify(execFile)

@@ -2,7 +2,7 @@
 import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
-import { setupDirectory } from '../support/setup-directory.ts'
+import { setupDirectory } from '../support/host/setup-directory.ts'
 
 const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 90_000, interval: 250 })
 

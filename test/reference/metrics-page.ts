@@ -15,6 +15,7 @@ const topics = [
   { title: 'Rules and configuration', names: /^promhive_(rules?|saved|access|kubernetes)_/, note: '' },
   { title: 'Blind spots', names: /^promhive_(blind_spot|server_fault)/, note: 'See [blind spots](../blind-spots.md).' },
   { title: 'Incidents', names: /^promhive_incidents/, note: '' },
+  { title: 'Status page', names: /^promhive_status_page_/, note: 'See the [status page](../status-page.md).' },
   { title: 'Remote write', names: /^promhive_remote_write_/, note: '' },
   { title: 'Hive', names: /^promhive_cluster_/, note: 'Only nodes of a [hive](../hive.md) have these metrics.' },
   { title: 'Bucket', names: /^promhive_history_/, note: 'These metrics need a [bucket](../history.md).' },

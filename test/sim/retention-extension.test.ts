@@ -26,7 +26,7 @@ const keptOfDev = '{__name__="constant", instance="host-0:9100", job="dev"}'
 const other = '{__name__="noise", instance="host-0:9100", job="prod"}'
 
 /** Grows a storage for eight days. Returns the oldest sample of each series in its blocks, twice a day. */
-async function live({ retentionRules = undefined, ...given }) {
+async function live({ retentionRules, ...given }: Record<string, unknown>) {
   const general = { retentionMs: 3 * dayMs, retentionBytes: 0, ...given }
   const blocks = { ...general, maxBlockMs: maxBlockMs(flags, blockRetentionMs(general)) }
   const growing = await growingStorage({ shards: 1, intervalMs: 600_000, blocks, retentionRules })
@@ -99,7 +99,7 @@ it.runIf(isLong).each([
 })
 
 /** A storage with a new block, and two that are past its retention. */
-async function withOldBlocks({ retentionRules = undefined, prepare = (_disk) => {} } = {}) {
+async function withOldBlocks({ retentionRules, prepare = (_disk) => {} }: { retentionRules?; prepare? } = {}) {
   const nowMs = 1_699_999_920_000
   const disk = simulatedDisk(seededRng(1))
   for (const endMs of [nowMs - 5 * dayMs, nowMs - 4 * dayMs, nowMs]) {

@@ -4,6 +4,8 @@ import { sourceFiles } from './source.ts'
 
 // src/simulation/chaos/ runs real processes on a real network
 const adapters = /^(src\/(core\/ports|config)\/node|src\/web\/(login|ui)|src\/simulation\/chaos|cluster\/nats)\//
+/** Its text is a script for browsers. */
+const pageScript = 'src/analysis/status-page/files/page-script.ts'
 const programs = /^(src\/(cli|library)\/|src\/server\/(?!saved-rules\/|tracing\/|rule-store\.ts)|scripts\/|test\/)/
 
 /** Code without comments and string contents: good enough to look for names. */
@@ -15,7 +17,9 @@ function code(text: string): string {
 }
 
 it('clock, randomness, timers, network, files and environment stay in adapters', () => {
-  const files = sourceFiles().filter(({ path }) => !adapters.test(path) && !programs.test(path) && path.includes('/'))
+  const files = sourceFiles().filter(
+    ({ path }) => !adapters.test(path) && !programs.test(path) && path.includes('/') && path !== pageScript,
+  )
   expect(files.length).toBeGreaterThan(150)
   const banned =
     /\bDate\.now\b|\bnew Date\(\)|\bMath\.random\b|\bset(?:Timeout|Interval|Immediate)\s*\(|\bfetch\s*\(|\bprocess\.|\bperformance\.now\b/

@@ -1,5 +1,9 @@
 // Checks the annotations that mark a silence as maintenance, and keeps them through edits.
-import { maintenanceAnnotations, maintenanceLimits, publicTextOf } from '../../../protocols/http/maintenance.ts'
+import {
+  maintenanceAnnotations,
+  maintenanceLimits,
+  publicTextOf,
+} from '../../../protocols/http/availability/maintenance.ts'
 import { parseOccurrenceId } from '../../../protocols/http/schedules.ts'
 import type { Silence } from './shared-state.ts'
 

@@ -4,7 +4,7 @@ import { hourMs } from '../../core/base/time/units.ts'
 import type { Metadata } from '../../core/model/metadata.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { ObjectiveDefinition } from '../../../protocols/http/objectives.ts'
+import type { ObjectiveDefinition } from '../../../protocols/http/availability/objectives.ts'
 
 /**
  * Labels or annotations of a rule as written: `[name, value, name, value, …]` sorted by name, names unique. Unlike

@@ -3,7 +3,7 @@
 //   late      a check has seen the deadline pass. The report that follows belongs to this run
 //   failed    any other report whose time has not become that of the last success
 //   on time   the rest
-import type { CronRuns } from '../../../protocols/http/availability.ts'
+import type { CronRuns } from '../../../protocols/http/availability/reports.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import type { Runs } from '../../core/model/runs/sample-runs.ts'
 

@@ -1,5 +1,5 @@
 // Adds the causes and the incidents to the outages of a target.
-import type { Outage } from '../../../protocols/http/availability.ts'
+import type { Outage } from '../../../protocols/http/availability/reports.ts'
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../../core/model/labels.ts'

@@ -1,5 +1,5 @@
 // Turns the period of a request into times, and divides it into the days of its time zone.
-import type { ReportDay, ReportPeriod } from '../../../protocols/http/availability.ts'
+import type { ReportDay, ReportPeriod } from '../../../protocols/http/availability/reports.ts'
 import { daysInMonth } from '../../core/base/calendar.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { timeZone, type TimeZone } from '../../core/base/time-zone.ts'

@@ -4,8 +4,8 @@ import {
   type ReportDay,
   type ReportedTarget,
   type TargetAvailability,
-} from '../../../protocols/http/availability.ts'
-import { objectiveWindowMs } from '../../../protocols/http/objectives.ts'
+} from '../../../protocols/http/availability/reports.ts'
+import { objectiveWindowMs } from '../../../protocols/http/availability/objectives.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'

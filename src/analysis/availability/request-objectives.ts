@@ -1,6 +1,6 @@
 // Says how the objectives for requests have done in a period, from the series that their rules record. Objectives that
 // have been removed are known only by these series.
-import type { ReportPeriod } from '../../../protocols/http/availability.ts'
+import type { ReportPeriod } from '../../../protocols/http/availability/reports.ts'
 import {
   objectiveLabel,
   objectiveMetrics,
@@ -10,7 +10,7 @@ import {
   successPercent,
   type ObjectiveSource,
   type RequestObjective,
-} from '../../../protocols/http/objectives.ts'
+} from '../../../protocols/http/availability/objectives.ts'
 import { dayMs, minuteMs } from '../../core/base/time/units.ts'
 import { compareText, labelsKey, labelsToObject, labelValue, type Labels } from '../../core/model/labels.ts'
 import { teamLabel } from '../../core/model/targets/setting-labels.ts'
@@ -54,7 +54,8 @@ export async function listRequestObjectives(
   const inPeriod = await reader.requests(periodMs)
   const inWindow = await reader.requests(objectiveWindowMs)
   const objectives = Array.from(new Set([...running.keys(), ...recorded.keys()]), (key): RequestObjective => {
-    const [now, then] = [running.get(key), recorded.get(key)]
+    const now = running.get(key)
+    const then = recorded.get(key)
     // A change shows at once, before the next evaluation records it
     const { labels, percent } = (period.endMs >= deps.nowMs ? (now ?? then) : (then ?? now))!
     const figure = successPercent(inPeriod.get(key) ?? noRequests)
@@ -104,7 +105,8 @@ class ObjectiveReader {
 
     const recorded = new Map<string, Recorded>()
     for (const { key, labels } of lastTimes.sort((a, b) => a.value - b.value)) {
-      const [firstTime, ratio] = [firstTimes.get(labelsKey(labels)), ratioOf.get(labelsKey(labels))]
+      const firstTime = firstTimes.get(labelsKey(labels))
+      const ratio = ratioOf.get(labelsKey(labels))
       // The series may have been deleted between the queries
       if (firstTime === undefined || ratio === undefined) continue
       const startMs = Math.min(Math.round(firstTime * 1000), recorded.get(key)?.startMs ?? Infinity)

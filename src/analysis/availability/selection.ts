@@ -1,6 +1,6 @@
 // Finds the targets that a request selects. If it names some, only their series are listed, so that a report about a
 // few targets stays cheap among many.
-import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
 import { nearNames, suggestionOf } from '../../../protocols/http/similar-names.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { escapeRegex } from '../../core/base/escapes.ts'

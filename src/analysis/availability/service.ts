@@ -5,7 +5,7 @@ import type {
   OutageList,
   PeriodRequest,
   ReportSelection,
-} from '../../../protocols/http/availability.ts'
+} from '../../../protocols/http/availability/reports.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import type { Scope } from '../../core/model/scope.ts'
 

@@ -1,5 +1,5 @@
 // What one report reads from the server. All of it is restricted to what the caller may see.
-import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import type { Labels } from '../../core/model/labels.ts'

@@ -1,5 +1,5 @@
 // Adds up the states of a target for each day, and finds its outages. It gets the spans slice by slice, and keeps none.
-import { sumOfDurations, type Durations } from '../../../protocols/http/availability.ts'
+import { sumOfDurations, type Durations } from '../../../protocols/http/availability/reports.ts'
 import { lengthMs, type HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { appendSpan, spansWithin, type Span } from './spans.ts'
 

@@ -1,11 +1,15 @@
 // Finds the objective that a check had at the end of a period, and says how it has done against it.
-import { availabilityPercent, type Durations, type TargetObjective } from '../../../protocols/http/availability.ts'
+import {
+  availabilityPercent,
+  type Durations,
+  type TargetObjective,
+} from '../../../protocols/http/availability/reports.ts'
 import {
   objectiveMetrics,
   objectiveWindowMs,
   percentOfRatio,
   remainingBudget,
-} from '../../../protocols/http/objectives.ts'
+} from '../../../protocols/http/availability/objectives.ts'
 import { labelsKey, metricNameLabel } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
 import type { ReportSource } from './source.ts'

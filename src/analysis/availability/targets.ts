@@ -1,6 +1,6 @@
 // Groups series into targets. A target is identified by its newest labels, apart from its team and the labels of
 // replicas. Its history may be in several series, because it was renamed or has changed its team.
-import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
 import { checkKinds, type CheckKind } from '../../../protocols/http/checks.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
 import {

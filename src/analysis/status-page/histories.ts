@@ -1,7 +1,7 @@
 // Gets the daily bars of the services from the reports of availability, and keeps the last ones. A slow or failing
 // report must not delay the present states.
-import type { TargetAvailability } from '../../../protocols/http/availability.ts'
-import { statusPageLimits } from '../../../protocols/http/status-page.ts'
+import type { TargetAvailability } from '../../../protocols/http/availability/reports.ts'
+import { statusPageLimits } from '../../../protocols/http/availability/status-page.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'

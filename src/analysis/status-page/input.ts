@@ -1,5 +1,5 @@
 // Checks what users enter for the status page. Each function returns the value to store, or throws BAD_REQUEST.
-import { statusPageLimits } from '../../../protocols/http/status-page.ts'
+import { statusPageLimits } from '../../../protocols/http/availability/status-page.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { quote } from '../../core/model/labels.ts'
 import { parseAddress, printAddress } from '../../core/model/net/address.ts'

@@ -1,5 +1,5 @@
 // Lists and changes the notes of the status page. A note is a text, its updates, and finally its end.
-import { statusPageLimits, type StatusNote } from '../../../protocols/http/status-page.ts'
+import { statusPageLimits, type StatusNote } from '../../../protocols/http/availability/status-page.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { quote } from '../../core/model/labels.ts'
 import { readNoteText, refusal } from './input.ts'
@@ -86,7 +86,7 @@ export class Notes {
 
   #removeAll(isRemoved: (update: UpdateRecord) => boolean): void {
     const removed = this.#records.present().filter(isRemoved)
-    this.#records.save(...removed.map((update) => ({ ...update, text: '', services: [], isRemoved: true })))
+    this.#records.saveAll(removed.map((update) => ({ ...update, text: '', services: [], isRemoved: true })))
   }
 
   #newId(): string {

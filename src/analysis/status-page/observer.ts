@@ -1,8 +1,8 @@
 // Gathers what the page shows. This is the only place where private data becomes a `PublicStatus`, so it copies each
 // field by name.
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { ReportedKind } from '../../../protocols/http/availability.ts'
-import { statusPageLimits } from '../../../protocols/http/status-page.ts'
+import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
+import { statusPageLimits } from '../../../protocols/http/availability/status-page.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'

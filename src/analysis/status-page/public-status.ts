@@ -1,7 +1,7 @@
 // All that the status page may show. The files are made from this alone, so nothing private can reach them.
 // A field may hold only a state, a time, a figure, or a text that somebody wrote for the page.
-import type { CronRuns, Durations } from '../../../protocols/http/availability.ts'
-import type { ServiceState, StatusNote, StatusPageSettings } from '../../../protocols/http/status-page.ts'
+import type { CronRuns, Durations } from '../../../protocols/http/availability/reports.ts'
+import type { ServiceState, StatusNote, StatusPageSettings } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 
 /** For how long a page counts as current after its newest check. */

@@ -1,6 +1,10 @@
 // What users have chosen for the status page, as records that the nodes of a hive share.
 import { SharedRecords, type RecordKind, type RecordsDependencies } from '../../../cluster/shared-state/records.ts'
-import { destinationKinds, type DestinationKind, type StatusPageSettings } from '../../../protocols/http/status-page.ts'
+import {
+  destinationKinds,
+  type DestinationKind,
+  type StatusPageSettings,
+} from '../../../protocols/http/availability/status-page.ts'
 import { count, flag, list, object, text, textOf, type Shape } from '../../core/base/shape.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 
@@ -93,7 +97,11 @@ export class VersionedRecords<R extends Versioned> extends SharedRecords<R> {
   }
 
   /** The version rises even if this node's clock is behind. */
-  save(...records: readonly Omit<R, 'version'>[]): void {
+  save(record: Omit<R, 'version'>): void {
+    this.saveAll([record])
+  }
+
+  saveAll(records: readonly Omit<R, 'version'>[]): void {
     const versionOf = (id: string): number => Math.max(Math.floor(this.#nowMs()), (this.get(id)?.version ?? 0) + 1)
     this.put(records.map((record) => ({ ...record, version: versionOf(record.id) }) as R))
   }

@@ -1,5 +1,5 @@
 // Lists and changes the services of the status page. A service is a public name for one or more checks.
-import { statusPageLimits } from '../../../protocols/http/status-page.ts'
+import { statusPageLimits } from '../../../protocols/http/availability/status-page.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { TargetLookup } from '../../core/model/targets/lookup.ts'
 import { isMeant, keyOf, nameOf, targetOf, type CheckName } from './chosen-checks.ts'

@@ -1,5 +1,5 @@
 // Reads and changes the title, logo, link and time zone of the status page, and where it is published.
-import type { StatusPageSettings } from '../../../protocols/http/status-page.ts'
+import type { StatusPageSettings } from '../../../protocols/http/availability/status-page.ts'
 import { machineZoneName, zoneNameProblem } from '../../core/base/time/zone-names.ts'
 import { readLink, readLogo, readName, refusal } from './input.ts'
 import type { Destinations, SettingsRecord, StatusPageRecords } from './records.ts'

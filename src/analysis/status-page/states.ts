@@ -3,8 +3,8 @@
 // A check is down while the alert for its outage fires. Rules know nothing of silences and acknowledgements, so these
 // make no difference. If no rule reports a check that keeps failing, the samples alone make it down.
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { ReportedKind } from '../../../protocols/http/availability.ts'
-import type { ServiceState } from '../../../protocols/http/status-page.ts'
+import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
+import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
 import { labelValue } from '../../core/model/labels.ts'

@@ -1,6 +1,6 @@
 // The flags with which `silence add` and `silence update` mark a silence as maintenance.
 import type { Command } from 'commander'
-import { publicTextOf, withMaintenanceMark } from '../../../protocols/http/maintenance.ts'
+import { publicTextOf, withMaintenanceMark } from '../../../protocols/http/availability/maintenance.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 
 /** A flag that is not given is undefined. */

@@ -1,9 +1,9 @@
-// `promhive keep-availability`: a client of the API in protocols/http/kept-availability.ts.
+// `promhive keep-availability`: a client of the API in protocols/http/availability/kept-availability.ts.
 import {
   availabilityKeptDays,
   keptAvailabilityPath,
   type KeptAvailability,
-} from '../../../protocols/http/kept-availability.ts'
+} from '../../../protocols/http/availability/kept-availability.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'

@@ -1,6 +1,6 @@
-// `promhive maintenance list`, `mark` and `unmark`: clients of the API in protocols/http/maintenance.ts.
+// `promhive maintenance list`, `mark` and `unmark`: clients of the API in protocols/http/availability/maintenance.ts.
 import { userInfo } from 'node:os'
-import { availabilityPath, type AvailabilityReport } from '../../../protocols/http/availability.ts'
+import { availabilityPath, type AvailabilityReport } from '../../../protocols/http/availability/reports.ts'
 import {
   maintenanceLimits,
   maintenancePath,
@@ -9,7 +9,7 @@ import {
   type MaintenanceList,
   type MarkRequest,
   type UnmarkRequest,
-} from '../../../protocols/http/maintenance.ts'
+} from '../../../protocols/http/availability/maintenance.ts'
 import type { LabelMap } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { TimeZone } from '../../core/base/time-zone.ts'

@@ -5,10 +5,10 @@ import {
   outagesPath,
   type AvailabilityReport,
   type OutageList,
-} from '../../../protocols/http/availability.ts'
-import { outageRecords, reportRecords } from '../../../protocols/http/availability-records.ts'
+} from '../../../protocols/http/availability/reports.ts'
+import { outageRecords, reportRecords } from '../../../protocols/http/availability/records.ts'
 import { csvText } from '../../../protocols/http/csv.ts'
-import { objectivesPath, type ObjectiveList } from '../../../protocols/http/objectives.ts'
+import { objectivesPath, type ObjectiveList } from '../../../protocols/http/availability/objectives.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { ApiClient } from '../tool/api-client.ts'

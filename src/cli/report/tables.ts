@@ -7,8 +7,8 @@ import {
   type OutageList,
   type ReportPeriod,
   type TargetAvailability,
-} from '../../../protocols/http/availability.ts'
-import { printBudget, type RequestObjective } from '../../../protocols/http/objectives.ts'
+} from '../../../protocols/http/availability/reports.ts'
+import { printBudget, type RequestObjective } from '../../../protocols/http/availability/objectives.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { lengthMs } from '../../core/base/time/ranges.ts'
 import { printDuration } from '../../core/model/duration.ts'

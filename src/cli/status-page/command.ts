@@ -1,7 +1,7 @@
 // The command line of `promhive status-page`. Each verb is one request to a running server.
 import { resolve } from 'node:path'
 import { Command, Option } from 'commander'
-import { destinationKinds, statusPageLimits } from '../../../protocols/http/status-page.ts'
+import { destinationKinds, statusPageLimits } from '../../../protocols/http/availability/status-page.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { onlyOnce } from '../tool/only-once.ts'

@@ -4,7 +4,7 @@ import {
   type Publication,
   type StatusNote,
   type StatusPageSetup,
-} from '../../../protocols/http/status-page.ts'
+} from '../../../protocols/http/availability/status-page.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printUtcMinutes } from '../../core/base/time/text.ts'
 import { oneLine } from '../tool/terminal-text.ts'

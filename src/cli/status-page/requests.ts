@@ -1,5 +1,5 @@
 // The requests of `promhive status-page`.
-import { statusPagePath, type StatusPageSetup } from '../../../protocols/http/status-page.ts'
+import { statusPagePath, type StatusPageSetup } from '../../../protocols/http/availability/status-page.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'

@@ -1,5 +1,5 @@
 // `retention preview`: what the retention rules of a file would do to the disk of a server, as on the page Storage.
-import type { RulePreview } from '../../../protocols/http/retention-preview.ts'
+import type { RulePreview } from '../../../protocols/http/usage/retention-preview.ts'
 import type { RetentionPreviewData, StorageData, StorageForecast } from '../../../protocols/http/storage-responses.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { dayMs, hourMs, minuteMs } from '../../core/base/time/units.ts'

@@ -8,7 +8,7 @@
 //   may fire   ..  .......                  .....  .....   ......   not while it is unknown whether one will
 //
 // Inhibition in the Alertmanager would be simpler. But it ends with the outage, whose failures stay in the windows.
-import { objectiveMetrics } from '../../../protocols/http/objectives.ts'
+import { objectiveMetrics } from '../../../protocols/http/availability/objectives.ts'
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { dayMs, minuteMs } from '../../core/base/time/units.ts'
 import { machineLabel } from '../../core/model/targets/setting-labels.ts'

@@ -32,6 +32,7 @@ export const serveHelp: CommandHelp = {
     { title: 'Scraping', prefixes: ['scrape.'] },
     { title: 'Storage', prefixes: ['storage.'], guide: 'retention.md' },
     { title: 'Limits of memory and series', prefixes: ['auto-gomemlimit', 'storage.limits.'], guide: 'limits.md' },
+    { title: 'Status page', prefixes: ['status-page.'], guide: 'status-page.md' },
     { title: 'Queries', prefixes: ['query.', 'web.search.', 'web.metadata.'] },
     { title: 'Rules and alerts', prefixes: ['rules.', 'alertmanager.notification-', 'alertmanager.drain-'] },
     { title: 'Blind spots', prefixes: ['blind-spots.'], guide: 'blind-spots.md' },

@@ -8,7 +8,7 @@ import {
   rateQuery,
   ratioOfPercent,
   type ObjectiveDefinition,
-} from '../../../protocols/http/objectives.ts'
+} from '../../../protocols/http/availability/objectives.ts'
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import type { AlertingRuleOptions, RuleOptions, RulePosition } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'

@@ -7,7 +7,7 @@ import {
   rateQuery,
   windowPlaceholder,
   type ObjectiveDefinition,
-} from '../../../protocols/http/objectives.ts'
+} from '../../../protocols/http/availability/objectives.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { quote } from '../../core/model/labels.ts'
 import { alwaysPrinted, field, map, struct, text, type Report, type ValueOf } from '../../core/schema/schema.ts'

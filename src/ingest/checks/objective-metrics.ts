@@ -1,5 +1,9 @@
 // The series from which rules learn a check's objective, and how fast its error budget is spent.
-import { objectiveMetrics, parseObjectivePercent, ratioOfPercent } from '../../../protocols/http/objectives.ts'
+import {
+  objectiveMetrics,
+  parseObjectivePercent,
+  ratioOfPercent,
+} from '../../../protocols/http/availability/objectives.ts'
 
 const gauge = (name: string, help: string, value: number): string =>
   `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${value}\n`

@@ -1,6 +1,6 @@
 // Answers the API of objectives for requests. It finds those that run in the rule groups, and lets their figures be
 // computed with the caller's limits and scope.
-import { objectiveLabel } from '../../../protocols/http/objectives.ts'
+import { objectiveLabel } from '../../../protocols/http/availability/objectives.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import type { RunningObjective } from '../../analysis/availability/request-objectives.ts'
 import { PromhiveError } from '../../core/base/errors.ts'

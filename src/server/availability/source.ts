@@ -1,5 +1,5 @@
 // Gives a report the samples, targets and incidents of this server, as far as its caller may see them.
-import { parseObjectivePercent } from '../../../protocols/http/objectives.ts'
+import { parseObjectivePercent } from '../../../protocols/http/availability/objectives.ts'
 import type { Caller } from '../../analysis/availability/service.ts'
 import { narrowingAdvice } from '../../analysis/availability/selection.ts'
 import type { ConfiguredTarget, ReportSource } from '../../analysis/availability/source.ts'

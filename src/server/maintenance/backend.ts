@@ -1,5 +1,5 @@
 // Serves the API of maintenance windows. A tenant sees and changes the same windows as it would if they were silences.
-import { maintenanceLimits, type ListedMaintenance } from '../../../protocols/http/maintenance.ts'
+import { maintenanceLimits, type ListedMaintenance } from '../../../protocols/http/availability/maintenance.ts'
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { keptMs } from '../../analysis/availability/maintenance/record-kind.ts'
 import type { MaintenanceStore } from '../../analysis/availability/maintenance/store.ts'

@@ -14,8 +14,7 @@
 //   managed     a hive that runs its own NATS servers, instead of using external ones
 import { hostname } from 'node:os'
 import { expireTargetOwners } from '../../../actors/membership/work/target-owners.ts'
-import { ownOutageRules } from '../../analysis/availability/maintenance/outage-rules.ts'
-import { SilenceRecorder } from '../../analysis/availability/maintenance/silence-recorder.ts'
+import type { SilenceRecorder } from '../../analysis/availability/maintenance/silence-recorder.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -48,6 +47,7 @@ import { profilesBackend } from './profiles.ts'
 import type { Roles } from './roles.ts'
 import type { DashboardMaps } from '../../config/operator/dashboard-maps.ts'
 import { hasSeparateAlertmanagerUsers, type Settings } from './settings.ts'
+import { recordSilences } from '../maintenance/silence-recording.ts'
 import { LazyStatusPage } from '../status-page/lazy-page.ts'
 import { RefusedSenders } from '../refused-senders.ts'
 import { orphanedRoutesCheck } from '../alertmanager/orphaned-routes.ts'
@@ -275,7 +275,7 @@ export class Server {
     }
 
     roles.start()
-    this.#recordMaintenance()
+    this.#silenceRecorder = recordSilences(this.#deps.alertmanager, () => this.#configuration.effective, this.#shared)
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
     this.#serveSubjects()
@@ -294,18 +294,6 @@ export class Server {
     this.#startHousekeeping(this.#opened)
     this.#statusPage?.start()
     this.#retentionNotices?.update()
-  }
-
-  #recordMaintenance(): void {
-    const silences = this.#deps.alertmanager?.silences() ?? null
-    if (silences === null) return
-
-    const labelling = () => {
-      const { config, groups } = this.#configuration.effective
-      return { externalLabels: config.global.externalLabels, outageRules: ownOutageRules(groups) }
-    }
-    const { clock, maintenance } = this.#shared
-    this.#silenceRecorder = new SilenceRecorder({ silences, records: maintenance.records, labelling, clock })
   }
 
   /** Starts the periodic checks of saved documents, of an unfinished migration and of access control. */

@@ -3,7 +3,8 @@
 import { isInUse, type StatusPageRecords } from '../../analysis/status-page/records.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { onFirstUse } from '../../core/base/first-use.ts'
-import type { StatusPage, StatusPageDependencies } from './status-page.ts'
+import type { StatusPageDependencies } from './dependencies.ts'
+import type { StatusPage } from './status-page.ts'
 
 const retryMs = 10_000
 

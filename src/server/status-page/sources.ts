@@ -1,5 +1,5 @@
 // Adapts the server's targets, rules and samples to what the status page reads.
-import type { ReportedKind } from '../../../protocols/http/availability.ts'
+import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
 import { kindOfCheck } from '../../analysis/availability/targets.ts'
 import type { Sources } from '../../analysis/status-page/observer.ts'
 import { Cancel } from '../../core/base/cancel.ts'
@@ -7,7 +7,7 @@ import { labelValue } from '../../core/model/labels.ts'
 import { isProbeUrl } from '../../core/model/net/url.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { checkLabel, kindOfAddress } from '../../ingest/checks/definition.ts'
-import type { StatusPageDependencies } from './status-page.ts'
+import type { StatusPageDependencies } from './dependencies.ts'
 
 /** Far more than the page's checks have in some minutes, at an interval of a second. */
 const samplesMax = 2_000_000

@@ -1,8 +1,11 @@
 // The status page of a server: connects its parts, serves its API, and makes failures to publish visible.
 import { dirname, resolve } from 'node:path'
-import type { Membership } from '../../../actors/membership/membership.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import type { DestinationKind, Publication, StatusPageSettings } from '../../../protocols/http/status-page.ts'
+import type {
+  DestinationKind,
+  Publication,
+  StatusPageSettings,
+} from '../../../protocols/http/availability/status-page.ts'
 import { findCheck, nameOf, targetOf } from '../../analysis/status-page/chosen-checks.ts'
 import { pageHtml } from '../../analysis/status-page/files/page.ts'
 import { Histories } from '../../analysis/status-page/histories.ts'
@@ -23,20 +26,10 @@ import type {
   PageState,
   StatusPageBackend,
 } from '../../web/api/prometheus/availability/status-page-routes.ts'
-import type { ServerBackend } from '../prometheus/backend.ts'
-import type { Roles } from '../prometheus/roles.ts'
-import type { SharedParts } from '../prometheus/startup/shared-parts.ts'
 import { openDirectory, readDirectory } from './directory.ts'
+import type { StatusPageDependencies } from './dependencies.ts'
 import { PageListener } from './listener.ts'
 import { sourcesOf } from './sources.ts'
-
-export type StatusPageDependencies = SharedParts &
-  Readonly<{
-    backend: Pick<ServerBackend, 'availability' | 'rules' | 'series'>
-    roles: () => Pick<Roles, 'targets' | 'knowsTargets' | 'registry'>
-    /** Null outside a hive. */
-    membership: Membership | null
-  }>
 
 const failureNotice = 'The status page cannot be published.'
 const defaultBucketFile = 'status-page-bucket.yml'

@@ -2,8 +2,8 @@
 // hive, a backup has it, and a forgotten flag removes nothing.
 import { SharedRecords, type RecordKind, type RecordsDependencies } from '../../../cluster/shared-state/records.ts'
 import { sharedRecordsFolder } from '../../../protocols/http/backup-responses.ts'
-import { availabilityKeptDays, type KeptAvailability } from '../../../protocols/http/kept-availability.ts'
-import { keptObjectiveMetricNames } from '../../../protocols/http/objectives.ts'
+import { availabilityKeptDays, type KeptAvailability } from '../../../protocols/http/availability/kept-availability.ts'
+import { keptObjectiveMetricNames } from '../../../protocols/http/availability/objectives.ts'
 import type { KeptHistory } from '../../analysis/availability/kept-history.ts'
 import { availabilityMetricNames, availabilityMetrics } from '../../analysis/availability/series.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'

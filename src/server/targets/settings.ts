@@ -1,5 +1,5 @@
 // Checks the settings of a request, and converts them to the labels of a target and back.
-import { parseObjectivePercent } from '../../../protocols/http/objectives.ts'
+import { parseObjectivePercent } from '../../../protocols/http/availability/objectives.ts'
 import type { AddedKind } from '../../../protocols/http/targets/added-targets.ts'
 import {
   flagOf,

@@ -18,14 +18,15 @@ export async function startMonitor() {
 
   // A notification repeats the other alerts of its group, so only changes are kept
   const changes: NotifiedAlert[] = []
-  const webhook = createServer(async (request, response) => {
+  async function record(request, response) {
     const { alerts } = (await json(request)) as { alerts: NotifiedAlert[] }
     for (const alert of alerts) {
       const previous = changes.findLast(({ labels }) => JSON.stringify(labels) === JSON.stringify(alert.labels))
       if (previous?.status !== alert.status) changes.push(alert)
     }
     response.end()
-  }).listen(webhookPort, '127.0.0.1')
+  }
+  const webhook = createServer((request, response) => void record(request, response)).listen(webhookPort, '127.0.0.1')
 
   // Unless it finds a node exporter, `init` adds one on the default port
   const machine = await Exporter.start((_, response) =>

@@ -1,6 +1,6 @@
 // Objectives for requests in rule files, and the arithmetic of budgets.
 import { describe, expect, it } from 'vitest'
-import { parseObjectivePercent, printBudget, remainingBudget } from '../../../protocols/http/objectives.ts'
+import { parseObjectivePercent, printBudget, remainingBudget } from '../../../protocols/http/availability/objectives.ts'
 import { groupsText } from '../../../src/config/built-in-rules/rule-file.ts'
 import { loadRuleFiles, parseRuleFile } from '../../../src/config/rule-files.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'

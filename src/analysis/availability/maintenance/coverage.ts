@@ -5,7 +5,7 @@
 //   alertname="SiteDown"                               all sites
 //   alertname="DiskAlmostFull", instance="db-1"        nothing, because an outage of db-1 would page
 //   severity="warning"                                 nothing, because outages count as critical
-import type { ReportedKind } from '../../../../protocols/http/availability.ts'
+import type { ReportedKind } from '../../../../protocols/http/availability/reports.ts'
 import { labelValue, mergeLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'

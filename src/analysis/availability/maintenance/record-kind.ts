@@ -1,6 +1,6 @@
 // Maintenance windows as shared records: their shape, their merge rule, and which of them go at the limit.
 import type { RecordKind } from '../../../../cluster/shared-state/records.ts'
-import { maintenanceLimits } from '../../../../protocols/http/maintenance.ts'
+import { maintenanceLimits } from '../../../../protocols/http/availability/maintenance.ts'
 import { parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { integer, list, object, text, textOf, withDefault, type Shape } from '../../../core/base/shape.ts'
 import { dayMs } from '../../../core/base/time/units.ts'

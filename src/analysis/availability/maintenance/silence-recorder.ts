@@ -7,7 +7,7 @@
 import type { SharedRecords } from '../../../../cluster/shared-state/records.ts'
 import type { MeshSilence } from '../../../../protocols/alertmanager/silence.ts'
 import { msToNs } from '../../../../protocols/alertmanager/timestamp.ts'
-import { isMaintenance, maintenanceLimits, publicTextOf } from '../../../../protocols/http/maintenance.ts'
+import { isMaintenance, maintenanceLimits, publicTextOf } from '../../../../protocols/http/availability/maintenance.ts'
 import { isScheduleId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
 import type { SilenceStore } from '../../../alerting/alertmanager/silences.ts'

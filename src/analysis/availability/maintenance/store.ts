@@ -1,6 +1,6 @@
 // Keeps the maintenance windows of a server for 400 days, in the shared state of its hive.
 import { SharedRecords, type RecordsDependencies } from '../../../../cluster/shared-state/records.ts'
-import { maintenanceLimits } from '../../../../protocols/http/maintenance.ts'
+import { maintenanceLimits } from '../../../../protocols/http/availability/maintenance.ts'
 import { printUtcDate } from '../../../core/base/time/text.ts'
 import { compareText } from '../../../core/model/labels.ts'
 import { completeSinceMs, windowKind } from './record-kind.ts'

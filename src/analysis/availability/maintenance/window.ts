@@ -1,5 +1,5 @@
 // A maintenance window, and the interface through which reports and the status page read them.
-import type { MaintenanceOrigin, Unmarking } from '../../../../protocols/http/maintenance.ts'
+import type { MaintenanceOrigin, Unmarking } from '../../../../protocols/http/availability/maintenance.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 

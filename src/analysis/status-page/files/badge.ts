@@ -1,7 +1,7 @@
 // The badge of a service: an SVG image with its name and state, for other pages to embed.
 //
 // An image runs no script, so it cannot notice that it is old. Instead it shows the time of its state.
-import { serviceStateTexts, type ServiceState } from '../../../../protocols/http/status-page.ts'
+import { serviceStateTexts, type ServiceState } from '../../../../protocols/http/availability/status-page.ts'
 import { currentMs, type PublicService, type PublicStatus } from '../public-status.ts'
 import { markup, type Markup } from './markup.ts'
 import { printTime } from './wording.ts'

@@ -1,5 +1,5 @@
 // The status page for programs. docs/reference/status-page.md describes the fields, and users rely on them.
-import { availabilityPercent, worstState, type Durations } from '../../../../protocols/http/availability.ts'
+import { availabilityPercent, worstState, type Durations } from '../../../../protocols/http/availability/reports.ts'
 import { printIsoSeconds } from '../../../core/base/time/text.ts'
 import { overallState, type PublicHistory, type PublicStatus } from '../public-status.ts'
 

@@ -1,6 +1,10 @@
 // The HTML of the status page. It is one file, which loads nothing else and works without its script.
-import { availabilityPercent, worstState, type Durations } from '../../../../protocols/http/availability.ts'
-import { serviceStateTexts, type ServiceState, type StatusNote } from '../../../../protocols/http/status-page.ts'
+import { availabilityPercent, worstState, type Durations } from '../../../../protocols/http/availability/reports.ts'
+import {
+  serviceStateTexts,
+  type ServiceState,
+  type StatusNote,
+} from '../../../../protocols/http/availability/status-page.ts'
 import { sha256 } from '../../../core/base/digests.ts'
 import { printIsoSeconds } from '../../../core/base/time/text.ts'
 import {

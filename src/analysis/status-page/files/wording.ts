@@ -4,8 +4,8 @@ import {
   percentWithMaintenance,
   printPercent,
   type Durations,
-} from '../../../../protocols/http/availability.ts'
-import { serviceStateTexts } from '../../../../protocols/http/status-page.ts'
+} from '../../../../protocols/http/availability/reports.ts'
+import { serviceStateTexts } from '../../../../protocols/http/availability/status-page.ts'
 import { timeZone, utc } from '../../../core/base/time-zone.ts'
 import { dayMs, hourMs, minuteMs } from '../../../core/base/time/units.ts'
 import { overallState, type PublicHistory, type PublicStatus } from '../public-status.ts'

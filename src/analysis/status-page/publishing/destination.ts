@@ -1,4 +1,4 @@
-import type { DestinationKind } from '../../../../protocols/http/status-page.ts'
+import type { DestinationKind } from '../../../../protocols/http/availability/status-page.ts'
 import type { PageFile } from '../files/page-files.ts'
 
 /** A place where the page is published. Calls do not overlap, and any of them may be repeated after a failure. */

@@ -1,5 +1,5 @@
 // One destination as this node uses it. Each has its own queue, so a slow bucket delays no other destination.
-import type { DestinationKind } from '../../../../protocols/http/status-page.ts'
+import type { DestinationKind } from '../../../../protocols/http/availability/status-page.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { Serial } from '../../../core/base/serial.ts'
 import type { PageFile } from '../files/page-files.ts'

@@ -1,7 +1,7 @@
 // Keeps the destinations up to date. A round observes the services, and publishes the files if something has changed
 // or a minute would otherwise pass. Every node of a hive does that for its own directory and listen address. The bucket
 // is written by the live node with the lowest number that is able to.
-import type { DestinationKind } from '../../../../protocols/http/status-page.ts'
+import type { DestinationKind } from '../../../../protocols/http/availability/status-page.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { Serial } from '../../../core/base/serial.ts'

@@ -3,7 +3,7 @@
 // The series of one rule are a group, whose `key` is the rule's index. Its `Lifetime` keeps samples for `timeMs`,
 // removes them in steps of `stepMs`, and takes effect at `effectiveAtMs`. `isByRule` is false if the general retention,
 // which removes only whole blocks, ends them instead.
-import type { RulePreview, RuleRemoval } from '../../../../protocols/http/retention-preview.ts'
+import type { RulePreview, RuleRemoval } from '../../../../protocols/http/usage/retention-preview.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { emptyHeadPart } from '../../tsdb/sampling/head-groups.ts'
 import { partOf, totalsOf, type GroupedBlock } from '../../tsdb/sampling/stored-groups.ts'

@@ -8,7 +8,7 @@ import {
   type ReportedKind,
   type ReportedTarget,
   type TargetAvailability,
-} from '../../../../protocols/http/availability.ts'
+} from '../../../../protocols/http/availability/reports.ts'
 import { countText, durationText, tellingLabels, timeText } from '../text.ts'
 
 export const kindNames: Readonly<Record<ReportedKind, string>> = {

@@ -1,6 +1,6 @@
 // Annotations of a dashboard: queries whose results are shown as marks in graphs.
 import { useMemo } from 'preact/hooks'
-import type { Annotation } from '../../../../protocols/http/annotations.ts'
+import type { Annotation } from '../../../../protocols/http/dashboards/annotations.ts'
 import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { markOf } from '../graphs/posted-annotations.ts'

@@ -2,7 +2,7 @@
 // queries covers all samples since the previous one, so that a long range misses no short event.
 //
 // A mark is an event that graphs draw over their lines.
-import type { Annotation } from '../../../../protocols/http/annotations.ts'
+import type { Annotation } from '../../../../protocols/http/dashboards/annotations.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'

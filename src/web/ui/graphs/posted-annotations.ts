@@ -1,6 +1,6 @@
 // Loads the annotations that CI systems and people have posted to the server, and makes marks of them.
 import { useMemo } from 'preact/hooks'
-import { annotationsPath, type Annotation } from '../../../../protocols/http/annotations.ts'
+import { annotationsPath, type Annotation } from '../../../../protocols/http/dashboards/annotations.ts'
 import type { Mark } from '../dashboard/marks.ts'
 import type { Parameters } from '../server/api.ts'
 import { useApi } from '../server/load.ts'

@@ -2,7 +2,7 @@
 //
 // The subject is that incident. An event is related to it if it concerns the same machine or pod; if the alert names
 // neither, the same namespace or job.
-import type { Annotation } from '../../../../protocols/http/annotations.ts'
+import type { Annotation } from '../../../../protocols/http/dashboards/annotations.ts'
 import { isRemoval } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'

@@ -6,11 +6,11 @@ import {
   type AvailabilityReport,
   type ReportedKind,
   type ReportedTarget,
-} from '../../../../protocols/http/availability.ts'
-import { reportRecords } from '../../../../protocols/http/availability-records.ts'
+} from '../../../../protocols/http/availability/reports.ts'
+import { reportRecords } from '../../../../protocols/http/availability/records.ts'
 import { csvText } from '../../../../protocols/http/csv.ts'
 import { manualLink } from '../../../../protocols/http/manual.ts'
-import type { RequestObjective } from '../../../../protocols/http/objectives.ts'
+import type { RequestObjective } from '../../../../protocols/http/availability/objectives.ts'
 import { distinctionsOf, kindNames, minuteText, worstFirst } from '../availability/texts.ts'
 import { download } from '../browser/download.ts'
 import { Button, LinkButton } from '../design/button.tsx'

@@ -1,7 +1,7 @@
 // Maintenance windows: which targets they cover, how they follow real silences and schedules, and their limit.
 import { expect, it } from 'vitest'
 import { acknowledgementAnnotation } from '../../../../protocols/http/acknowledgements.ts'
-import { maintenanceLimits } from '../../../../protocols/http/maintenance.ts'
+import { maintenanceLimits } from '../../../../protocols/http/availability/maintenance.ts'
 import { occurrenceId } from '../../../../protocols/http/schedules.ts'
 import { readMatchers } from '../../../../src/alerting/alertmanager/matching/matchers.ts'
 import { covers, outageAlertNames } from '../../../../src/analysis/availability/maintenance/coverage.ts'

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { availabilityPercent, printPercent } from '../../../../protocols/http/availability.ts'
+import { availabilityPercent, printPercent } from '../../../../protocols/http/availability/reports.ts'
 import { statesOf } from '../../../../src/analysis/availability/states.ts'
 import { noRuns, runsOfSamples } from '../../../../src/core/model/runs/sample-runs.ts'
 

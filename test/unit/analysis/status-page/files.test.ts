@@ -4,7 +4,7 @@ import { pageFiles } from '../../../../src/analysis/status-page/files/page-files
 import { headline } from '../../../../src/analysis/status-page/files/wording.ts'
 import { readNoteText } from '../../../../src/analysis/status-page/input.ts'
 import { withoutStates } from '../../../../src/analysis/status-page/public-status.ts'
-import { brokenStatus, healthyStatus, publicService } from '../../../support/status-page.ts'
+import { brokenStatus, healthyStatus, publicService } from '../../../support/availability/status-page.ts'
 
 const nowMs = Date.UTC(2027, 0, 9, 16, 22)
 const textsOf = (status) => Object.fromEntries(pageFiles(status).map(({ name, text }) => [name, text]))

@@ -8,7 +8,7 @@ import { silentLogger } from '../../../../src/core/base/logger.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../../src/core/ports/simulated/random.ts'
-import { healthyStatus } from '../../../support/status-page.ts'
+import { healthyStatus } from '../../../support/availability/status-page.ts'
 
 const pageNames = ['.promhive-status-page', 'feed.atom', 'index.html', 'shop.svg', 'status.json']
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { noDurations } from '../../../../protocols/http/availability.ts'
+import { noDurations } from '../../../../protocols/http/availability/reports.ts'
 import { distinctionsOf, figureNotes, figureText, worstFirst } from '../../../../src/web/ui/availability/texts.ts'
 import { barPaths } from '../../../../src/web/ui/pages/availability/bar-paths.ts'
 

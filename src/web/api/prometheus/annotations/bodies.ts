@@ -1,15 +1,17 @@
 // Reads the JSON bodies of Grafana's requests for annotations. Like Grafana, it ignores unknown members, and takes
 // null, 0 and '' as absent.
+import type { Annotation } from '../../../../../protocols/http/dashboards/annotations.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import { count, list, object, text, type Shape } from '../../../../core/base/shape.ts'
 import { badRequest } from '../../edge/form.ts'
 import type { BodySource } from '../../edge/read-body.ts'
 import { documentText } from '../../edge/saved-documents.ts'
-import type { AnnotationContent } from './routes.ts'
+
+export type AnnotationContent = Pick<Annotation, 'time' | 'timeEnd' | 'text' | 'tags' | 'dashboardUID' | 'panelId'>
 
 const bodyBytesMax = 64 << 10
-export const textCharsMax = 2_000
+const textCharsMax = 2_000
 /** Of all tags together, as in Grafana. */
 const tagCharsMax = 500
 const uidCharsMax = 200
@@ -89,8 +91,9 @@ function checked(content: AnnotationContent): AnnotationContent {
   refuseLonger('tags', tags.join(), tagCharsMax)
   refuseLonger('dashboardUID', content.dashboardUID, uidCharsMax)
 
-  const times = [content.time, content.timeEnd || content.time].map(inMilliseconds)
-  return { ...content, tags, time: Math.min(...times), timeEnd: Math.max(...times) }
+  const startMs = inMilliseconds(content.time)
+  const endMs = inMilliseconds(content.timeEnd || content.time)
+  return { ...content, tags, time: Math.min(startMs, endMs), timeEnd: Math.max(startMs, endMs) }
 }
 
 function inMilliseconds(time: number): number {

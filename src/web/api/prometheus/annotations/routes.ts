@@ -1,15 +1,14 @@
-// Grafana's routes for annotations (protocols/http/annotations.ts). The right `annotate` adds annotations, and changes
+// Grafana's routes for annotations (protocols/http/dashboards/annotations.ts). The right `annotate` adds annotations, and changes
 // those of the same caller; `edit` changes all. A tenant reaches only its own.
-import { annotationsPath, type Annotation } from '../../../../../protocols/http/annotations.ts'
+import { annotationsPath, type Annotation } from '../../../../../protocols/http/dashboards/annotations.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { ApiResponse } from '../../edge/envelope.ts'
 import { badRequest, type Form } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { ownerOf } from '../../edge/saved-documents.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
-import { readAnnotation, readChange, readGraphiteEvent } from './bodies.ts'
+import { readAnnotation, readChange, readGraphiteEvent, type AnnotationContent } from './bodies.ts'
 
-export type AnnotationContent = Pick<Annotation, 'time' | 'timeEnd' | 'text' | 'tags' | 'dashboardUID' | 'panelId'>
 /** `tenant` is '' for a caller without a scope. */
 export type AnnotationAuthor = Readonly<{ login: string; tenant: string }>
 export type OwnedAnnotation = Annotation & AnnotationAuthor

@@ -1,4 +1,4 @@
-// The routes that list, mark and unmark maintenance windows. protocols/http/maintenance.ts describes them.
+// The routes that list, mark and unmark maintenance windows. protocols/http/availability/maintenance.ts describes them.
 import {
   maintenanceLimits,
   maintenancePath,
@@ -7,7 +7,7 @@ import {
   type MaintenanceList,
   type MarkRequest,
   type UnmarkRequest,
-} from '../../../../../protocols/http/maintenance.ts'
+} from '../../../../../protocols/http/availability/maintenance.ts'
 import type { LabelMap } from '../../../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'

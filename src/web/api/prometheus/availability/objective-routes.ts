@@ -1,6 +1,6 @@
-// The route that lists the objectives for requests. protocols/http/objectives.ts describes its response.
-import type { PeriodRequest } from '../../../../../protocols/http/availability.ts'
-import { objectivesPath, type ObjectiveList } from '../../../../../protocols/http/objectives.ts'
+// The route that lists the objectives for requests. protocols/http/availability/objectives.ts describes its response.
+import type { PeriodRequest } from '../../../../../protocols/http/availability/reports.ts'
+import { objectivesPath, type ObjectiveList } from '../../../../../protocols/http/availability/objectives.ts'
 import type { Cancellation } from '../../../../core/base/cancel.ts'
 import type { Scope } from '../../../../core/model/scope.ts'
 import { success } from '../../edge/envelope.ts'

@@ -1,4 +1,4 @@
-// The routes for reports of availability. protocols/http/availability.ts describes their parameters and responses.
+// The routes for reports of availability. protocols/http/availability/reports.ts describes their parameters and responses.
 import {
   availabilityPath,
   outagesPath,
@@ -8,7 +8,7 @@ import {
   type PeriodRequest,
   type ReportedKind,
   type ReportSelection,
-} from '../../../../../protocols/http/availability.ts'
+} from '../../../../../protocols/http/availability/reports.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { quote } from '../../../../core/model/labels.ts'
 import { success } from '../../edge/envelope.ts'

@@ -1,5 +1,8 @@
 // The routes that say and set whether the series of availability are kept for long.
-import { keptAvailabilityPath, type KeptAvailability } from '../../../../../protocols/http/kept-availability.ts'
+import {
+  keptAvailabilityPath,
+  type KeptAvailability,
+} from '../../../../../protocols/http/availability/kept-availability.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { success, type ApiResponse } from '../../edge/envelope.ts'
 import type { Form } from '../../edge/form.ts'

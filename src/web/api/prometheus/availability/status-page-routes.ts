@@ -1,10 +1,10 @@
-// The routes that set up the status page and post its notes. protocols/http/status-page.ts describes them.
+// The routes that set up the status page and post its notes. protocols/http/availability/status-page.ts describes them.
 // The page concerns the whole server, so tenants have none of them.
 import {
   statusPagePath,
   type StatusPageSettings,
   type StatusPageSetup,
-} from '../../../../../protocols/http/status-page.ts'
+} from '../../../../../protocols/http/availability/status-page.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { quote } from '../../../../core/model/labels.ts'
 import { success } from '../../edge/envelope.ts'

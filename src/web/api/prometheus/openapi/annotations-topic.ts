@@ -1,5 +1,5 @@
 // Describes the paths of annotations.
-import { annotationsPath } from '../../../../../protocols/http/annotations.ts'
+import { annotationsPath } from '../../../../../protocols/http/dashboards/annotations.ts'
 import { flag, integer, listOf, record, text, type Schema } from '../openapi-schemas.ts'
 import { bareJson, inPath, optional, typeNamed, type ApiTopic, type Content } from './own-operation.ts'
 

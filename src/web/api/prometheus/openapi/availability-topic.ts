@@ -1,6 +1,6 @@
 // Describes the paths for reports of availability.
-import { availabilityPath, outagesPath } from '../../../../../protocols/http/availability.ts'
-import { objectivesPath } from '../../../../../protocols/http/objectives.ts'
+import { availabilityPath, outagesPath } from '../../../../../protocols/http/availability/reports.ts'
+import { objectivesPath } from '../../../../../protocols/http/availability/objectives.ts'
 import { integer, listOf, text } from '../openapi-schemas.ts'
 import { data, optional, required, typeNamed, type ApiTopic } from './own-operation.ts'
 

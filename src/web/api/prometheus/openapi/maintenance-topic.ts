@@ -1,6 +1,6 @@
 // Describes the paths for maintenance windows, and for the retention of availability.
-import { keptAvailabilityPath } from '../../../../../protocols/http/kept-availability.ts'
-import { maintenancePath, unmarkPath } from '../../../../../protocols/http/maintenance.ts'
+import { keptAvailabilityPath } from '../../../../../protocols/http/availability/kept-availability.ts'
+import { maintenancePath, unmarkPath } from '../../../../../protocols/http/availability/maintenance.ts'
 import { flag } from '../openapi-schemas.ts'
 import {
   adminApi,

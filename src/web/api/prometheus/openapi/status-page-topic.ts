@@ -1,5 +1,5 @@
 // Describes the paths that set up the status page and post its notes.
-import { statusPagePath } from '../../../../../protocols/http/status-page.ts'
+import { statusPagePath } from '../../../../../protocols/http/availability/status-page.ts'
 import type { Parameter } from '../openapi-operation.ts'
 import { flag, text } from '../openapi-schemas.ts'
 import { data, optional, required, typeNamed, type ApiTopic, type OwnOperation } from './own-operation.ts'

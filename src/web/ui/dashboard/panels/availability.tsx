@@ -1,5 +1,9 @@
 // A panel with the figures of the report of availability, for the checks that a variable chooses.
-import { availabilityPath, reportedKinds, type AvailabilityReport } from '../../../../../protocols/http/availability.ts'
+import {
+  availabilityPath,
+  reportedKinds,
+  type AvailabilityReport,
+} from '../../../../../protocols/http/availability/reports.ts'
 import { distinctionsOf, figureNotes, figureText, minuteText, worstFirst } from '../../availability/texts.ts'
 import { ShareBar } from '../../parts/share-bar.tsx'
 import { callApi, formOf } from '../../server/api.ts'

@@ -6,7 +6,7 @@
 import { Bell, CircleSlash, EllipsisVertical, History, Info, Minimize2, type IconNode } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import type { Annotation } from '../../../../../protocols/http/annotations.ts'
+import type { Annotation } from '../../../../../protocols/http/dashboards/annotations.ts'
 import { classes } from '../../design/classes.ts'
 import { Dropdown } from '../../design/popover.tsx'
 import { State } from '../../design/state.tsx'

@@ -1,5 +1,5 @@
 // The shapes of a target's daily bars. All days share one SVG path for each state, so a long list has few elements.
-import type { Durations, TargetAvailability } from '../../../../../protocols/http/availability.ts'
+import type { Durations, TargetAvailability } from '../../../../../protocols/http/availability/reports.ts'
 
 /** In the order in which a bar stacks them, from the top. */
 export const barStates = ['down', 'maintenance', 'unknown', 'up'] as const

@@ -5,7 +5,7 @@ import {
   printPercent,
   type ReportDay,
   type TargetAvailability,
-} from '../../../../../protocols/http/availability.ts'
+} from '../../../../../protocols/http/availability/reports.ts'
 import { runCount } from '../../availability/texts.ts'
 import { TooltipCard, type Pointer, type TooltipRow } from '../../graphs/tooltip-card.tsx'
 import { capitalized, countText, durationText } from '../../text.ts'

@@ -1,7 +1,7 @@
 // The dialogs that mark an outage as maintenance, and take a mark back. Both record who did it, and why.
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Outage, ReportedTarget } from '../../../../../protocols/http/availability.ts'
+import type { Outage, ReportedTarget } from '../../../../../protocols/http/availability/reports.ts'
 import {
   maintenanceLimits,
   maintenancePath,
@@ -9,7 +9,7 @@ import {
   type ListedMaintenance,
   type MarkRequest,
   type UnmarkRequest,
-} from '../../../../../protocols/http/maintenance.ts'
+} from '../../../../../protocols/http/availability/maintenance.ts'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { Button } from '../../design/button.tsx'
 import { Dialog, DialogActions } from '../../design/dialog.tsx'

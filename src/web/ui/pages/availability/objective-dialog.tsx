@@ -7,7 +7,7 @@ import {
   rateQuery,
   type ObjectiveDefinition,
   type ObjectiveSource,
-} from '../../../../../protocols/http/objectives.ts'
+} from '../../../../../protocols/http/availability/objectives.ts'
 import { Button } from '../../design/button.tsx'
 import { Dialog, DialogActions } from '../../design/dialog.tsx'
 import { Problem } from '../../design/notice.tsx'

@@ -5,12 +5,12 @@ import {
   type Outage,
   type OutageList,
   type TargetAvailability,
-} from '../../../../../protocols/http/availability.ts'
+} from '../../../../../protocols/http/availability/reports.ts'
 import {
   maintenancePath,
   type ListedMaintenance,
   type MaintenanceList,
-} from '../../../../../protocols/http/maintenance.ts'
+} from '../../../../../protocols/http/availability/maintenance.ts'
 import { Button } from '../../design/button.tsx'
 import { State } from '../../design/state.tsx'
 import { exactClock, incidentLink, inSeconds, lengthText } from '../../incidents/incident-text.ts'

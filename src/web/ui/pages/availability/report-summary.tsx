@@ -1,5 +1,5 @@
 // What stands above the rows of the report: where its data begins, and the numbers that sum it up.
-import type { AvailabilityReport, TargetAvailability } from '../../../../../protocols/http/availability.ts'
+import type { AvailabilityReport, TargetAvailability } from '../../../../../protocols/http/availability/reports.ts'
 import { minuteText, shortName } from '../../availability/texts.ts'
 import { Notice } from '../../design/notice.tsx'
 import { lengthText } from '../../incidents/incident-text.ts'

@@ -1,13 +1,13 @@
 // The objectives for requests on the page Availability, with their figures and budgets.
 import { Pencil, Plus } from 'lucide'
 import { useState } from 'preact/hooks'
-import { printPercent } from '../../../../../protocols/http/availability.ts'
+import { printPercent } from '../../../../../protocols/http/availability/reports.ts'
 import {
   objectivesPath,
   type ObjectiveList,
   type ObjectiveSource,
   type RequestObjective,
-} from '../../../../../protocols/http/objectives.ts'
+} from '../../../../../protocols/http/availability/objectives.ts'
 import { minuteText } from '../../availability/texts.ts'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { State } from '../../design/state.tsx'

@@ -1,7 +1,11 @@
 // The rows of the report. Each opens the outages of its target.
 import { ChevronDown, ChevronRight } from 'lucide'
-import type { ReportDay, TargetAvailability, TargetObjective } from '../../../../../protocols/http/availability.ts'
-import { printBudget } from '../../../../../protocols/http/objectives.ts'
+import type {
+  ReportDay,
+  TargetAvailability,
+  TargetObjective,
+} from '../../../../../protocols/http/availability/reports.ts'
+import { printBudget } from '../../../../../protocols/http/availability/objectives.ts'
 import { figureNotes, figureText, kindNames, shortName } from '../../availability/texts.ts'
 import { Icon } from '../../design/icon.tsx'
 import { State } from '../../design/state.tsx'

@@ -5,7 +5,7 @@ import {
   maintenanceLimits,
   publicTextOf,
   withMaintenanceMark,
-} from '../../../../../protocols/http/maintenance.ts'
+} from '../../../../../protocols/http/availability/maintenance.ts'
 import type { LabelSet } from '../../text.ts'
 
 export type MaintenanceFields = Readonly<{ isMarked: boolean; publicText: string }>

@@ -1,7 +1,7 @@
 // The title, logo, link and time zone of the status page.
 import { Pencil } from 'lucide'
 import { useState } from 'preact/hooks'
-import { statusPageLimits } from '../../../../../protocols/http/status-page.ts'
+import { statusPageLimits } from '../../../../../protocols/http/availability/status-page.ts'
 import { Button } from '../../design/button.tsx'
 import { List } from '../../design/list.tsx'
 import { verbatim } from '../targets/target-options.tsx'

@@ -1,6 +1,6 @@
 // Where the status page is published: a row for each kind of destination.
 import { useState } from 'preact/hooks'
-import { destinationKinds, type DestinationKind } from '../../../../../protocols/http/status-page.ts'
+import { destinationKinds, type DestinationKind } from '../../../../../protocols/http/availability/status-page.ts'
 import { Button } from '../../design/button.tsx'
 import { List } from '../../design/list.tsx'
 import { Problem } from '../../design/notice.tsx'

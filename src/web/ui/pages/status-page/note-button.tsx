@@ -1,7 +1,7 @@
 // The button on the page of an alert or an incident that posts a note on the status page, or updates the open one.
 import { MessageSquareText } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { StatusPageSetup } from '../../../../../protocols/http/status-page.ts'
+import type { StatusPageSetup } from '../../../../../protocols/http/availability/status-page.ts'
 import { Button } from '../../design/button.tsx'
 import { isTrial } from '../../navigation/address.ts'
 import { isTenant, may } from '../../server/caller.ts'

@@ -1,6 +1,6 @@
 // The dialog that posts a note on the status page, or updates or ends an open one.
 import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
-import { statusPageLimits, type StatusNote } from '../../../../../protocols/http/status-page.ts'
+import { statusPageLimits, type StatusNote } from '../../../../../protocols/http/availability/status-page.ts'
 import { useForm } from '../../browser/drafts.ts'
 import { Notice } from '../../design/notice.tsx'
 import { ChangeDialog } from './change-dialog.tsx'

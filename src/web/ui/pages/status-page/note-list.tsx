@@ -1,7 +1,7 @@
 // The open and the latest notes of the status page.
 import { MessageSquareText, Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
-import type { StatusNote } from '../../../../../protocols/http/status-page.ts'
+import type { StatusNote } from '../../../../../protocols/http/availability/status-page.ts'
 import { Button } from '../../design/button.tsx'
 import { List } from '../../design/list.tsx'
 import { Problem } from '../../design/notice.tsx'

@@ -1,5 +1,5 @@
 // The requests that change the status page.
-import { statusPagePath, type StatusPageSetup } from '../../../../../protocols/http/status-page.ts'
+import { statusPagePath, type StatusPageSetup } from '../../../../../protocols/http/availability/status-page.ts'
 import { formOf, type Envelope, type Parameters } from '../../server/api.ts'
 import { exchange } from '../../server/changes.ts'
 

@@ -1,7 +1,7 @@
 // The dialog that adds a service to the status page, or changes the name and the checks of one.
 import { X } from 'lucide'
 import { useState } from 'preact/hooks'
-import { statusPageLimits, type StatusPageService } from '../../../../../protocols/http/status-page.ts'
+import { statusPageLimits, type StatusPageService } from '../../../../../protocols/http/availability/status-page.ts'
 import { Button } from '../../design/button.tsx'
 import { useApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'

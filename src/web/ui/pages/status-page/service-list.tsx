@@ -5,7 +5,7 @@ import {
   serviceStateTexts,
   type ServiceState,
   type StatusPageService,
-} from '../../../../../protocols/http/status-page.ts'
+} from '../../../../../protocols/http/availability/status-page.ts'
 import { Button } from '../../design/button.tsx'
 import { List } from '../../design/list.tsx'
 import { Problem } from '../../design/notice.tsx'

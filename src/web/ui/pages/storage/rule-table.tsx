@@ -1,5 +1,5 @@
 // What each retention rule matches, and what it removes next. On a phone, each row is a card of its own.
-import type { RulePreview } from '../../../../../protocols/http/retention-preview.ts'
+import type { RulePreview } from '../../../../../protocols/http/usage/retention-preview.ts'
 import { Long } from '../../design/labels.tsx'
 import { Table } from '../../design/table.tsx'
 import { bytesText } from '../../parts/bytes-text.ts'

@@ -18,7 +18,7 @@
 //   target         a target's `id` or name, the address with which it was added, or a machine
 //   team           the label `team`; empty for the targets without one
 //   kind           a ReportedKind
-import type { LabelMap } from './prometheus-responses.ts'
+import type { LabelMap } from '../prometheus-responses.ts'
 
 export const availabilityPath = '/api/promhive/availability'
 export const outagesPath = `${availabilityPath}/outages`

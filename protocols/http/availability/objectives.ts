@@ -5,11 +5,11 @@
 //   GET /api/promhive/objectives   ObjectiveList   parameters: the period and `team`, as for the report
 //
 // An objective for requests is written in a rule group, so the ruler API saves and deletes it.
-import { failure, success, type Result } from '../../src/core/base/result.ts'
-import { dayMs } from '../../src/core/base/time/units.ts'
-import type { ReportPeriod } from './availability.ts'
-import type { LabelMap } from './prometheus-responses.ts'
-import type { SavedGroupAddress } from './saved-rules.ts'
+import { failure, success, type Result } from '../../../src/core/base/result.ts'
+import { dayMs } from '../../../src/core/base/time/units.ts'
+import type { ReportPeriod } from './reports.ts'
+import type { LabelMap } from '../prometheus-responses.ts'
+import type { SavedGroupAddress } from '../saved-rules.ts'
 
 export const objectivesPath = '/api/promhive/objectives'
 

@@ -6,10 +6,10 @@ import {
   type AvailabilityReport,
   type OutageList,
   type TargetAvailability,
-} from './availability.ts'
+} from './reports.ts'
 import { percentOfRatio, type RequestObjective } from './objectives.ts'
-import { lengthMs } from '../../src/core/base/time/ranges.ts'
-import { printLocalIso } from '../../src/core/base/time/local-text.ts'
+import { lengthMs } from '../../../src/core/base/time/ranges.ts'
+import { printLocalIso } from '../../../src/core/base/time/local-text.ts'
 
 /** Null and undefined are empty cells. */
 type Cell = string | number | boolean | null | undefined

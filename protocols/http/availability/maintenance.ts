@@ -6,9 +6,9 @@
 //   POST /api/promhive/maintenance/ID/unmark   ListedMaintenance  body: UnmarkRequest
 //
 // All have the envelope of /api/v1: the types above are its `data`. The POSTs take JSON, and need the right `silence`.
-import { acknowledgementMarkOf } from './acknowledgements.ts'
-import type { LabelMap } from './prometheus-responses.ts'
-import { isScheduleId, parseOccurrenceId } from './schedules.ts'
+import { acknowledgementMarkOf } from '../acknowledgements.ts'
+import type { LabelMap } from '../prometheus-responses.ts'
+import { isScheduleId, parseOccurrenceId } from '../schedules.ts'
 
 export const maintenancePath = '/api/promhive/maintenance'
 export const unmarkPath = (id: string): string => `${maintenancePath}/${id}/unmark`

@@ -1,9 +1,9 @@
 // A public status with 90 days of history, for tests of the status page's files and for its pictures.
-import { noDurations, sumOfDurations, type Durations } from '../../protocols/http/availability.ts'
-import type { ServiceState } from '../../protocols/http/status-page.ts'
-import { currentMs, type PublicService, type PublicStatus } from '../../src/analysis/status-page/public-status.ts'
-import { printUtcDate } from '../../src/core/base/time/text.ts'
-import { dayMs, hourMs, minuteMs } from '../../src/core/base/time/units.ts'
+import { noDurations, sumOfDurations, type Durations } from '../../../protocols/http/availability/reports.ts'
+import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
+import { currentMs, type PublicService, type PublicStatus } from '../../../src/analysis/status-page/public-status.ts'
+import { printUtcDate } from '../../../src/core/base/time/text.ts'
+import { dayMs, hourMs, minuteMs } from '../../../src/core/base/time/units.ts'
 
 /** @param events by the number of days before today; the rest of each day is up. */
 export function publicService(

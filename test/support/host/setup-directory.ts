@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { freePort, Process, temporaryDirectory } from './processes.ts'
-import { node, program } from './server.ts'
+import { freePort, Process, temporaryDirectory } from '../processes.ts'
+import { node, program } from '../server.ts'
 
 const gitSettings = ['-c', 'user.name=Ann', '-c', 'user.email=ann@example.org', '-c', 'core.excludesFile=/dev/null']
 
