@@ -34,6 +34,9 @@ export type UsedDestination = Readonly<{ kind: DestinationKind; address: string;
 /** Only its own node changes it. The id is the node's number, and 0 outside a hive. */
 export type NodeRecord = Versioned & Readonly<{ destinations: readonly UsedDestination[] }>
 
+/** What one node knows of whose page is at a destination (publishing/ownership.ts). */
+export type MarkRecord = Versioned & Readonly<{ place: string; marks: readonly string[]; hasYielded: boolean }>
+
 /** A node that was down for longer may bring a removed record back. */
 const tombstoneMs = 400 * dayMs
 /** Far more than the limits allow, so only old tombstones are forgotten for it. */
@@ -67,6 +70,7 @@ const nodeShape = object({
   ...versioned,
   destinations: list(object({ kind: kindShape as Shape<DestinationKind>, address: text, problem: text })),
 })
+const markShape = object({ ...versioned, place: text, marks: list(text), hasYielded: flag })
 
 function kindOf<R extends Versioned>(key: string, shape: Shape<R>): RecordKind<R> {
   const content = (record: R): string => JSON.stringify(shape(record, ''))
@@ -118,6 +122,7 @@ export type StatusPageRecords = Readonly<{
   services: VersionedRecords<ServiceRecord>
   updates: VersionedRecords<UpdateRecord>
   nodes: VersionedRecords<NodeRecord>
+  marks: VersionedRecords<MarkRecord>
 }>
 
 export function openStatusPageRecords(
@@ -130,8 +135,9 @@ export function openStatusPageRecords(
     settings: open<SettingsRecord>('shared', 'status-page', settingsShape),
     services: open<ServiceRecord>('shared', 'status-page-services', serviceShape),
     updates: open<UpdateRecord>('shared', 'status-page-notes', updateShape),
-    // Not in backups, because a restored server has published nothing yet
+    // These are not in backups, because a restored server has published nothing yet
     nodes: open<NodeRecord>('promhive', 'status-page-nodes', nodeShape),
+    marks: open<MarkRecord>('promhive', 'status-page-marks', markShape),
   }
 }
 

@@ -5,6 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { pageFile } from '../../analysis/status-page/files/names.ts'
 import { cacheControl, type PageFile } from '../../analysis/status-page/files/page-files.ts'
 import type { Destination } from '../../analysis/status-page/publishing/destination.ts'
+import type { Ownership } from '../../analysis/status-page/publishing/ownership.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { parseAddress } from '../../core/model/net/address.ts'
@@ -18,14 +19,16 @@ const requestMsMax = 10_000
 
 export class PageListener implements Destination {
   readonly #address: string
+  readonly #ownership: Ownership
   readonly #server = createServer(
     { requestTimeout: requestMsMax, connectionsCheckingInterval: requestMsMax, keepAliveTimeout: 1_000 },
     (request, response) => this.#respond(request, response),
   )
   #filesByPath = new Map<string, ServedFile>()
 
-  constructor(address: string) {
+  constructor(address: string, ownership: Ownership) {
     this.#address = address
+    this.#ownership = ownership
     this.#server.maxConnections = connectionsMax
     this.#server.timeout = requestMsMax
     // A failure to accept one connection must not end the process. `listenTcp` reports the failures to listen
@@ -42,9 +45,12 @@ export class PageListener implements Destination {
         EACCES: 'the server may not use that port. Choose one above 1023',
         EADDRNOTAVAIL: 'this machine does not have that address',
       }
-      const why = reasons[(thrown as NodeJS.ErrnoException).code ?? ''] ?? messageOf(thrown)
-      throw new PromhiveError('BAD_REQUEST', `cannot listen on ${this.#address}: ${why}`, {}, thrown)
+      const { code = '' } = thrown as NodeJS.ErrnoException
+      // A restored copy beside its original must not get the port when the original restarts
+      if (code === 'EADDRINUSE' && this.#ownership.marks.length === 0) this.#ownership.setYielded(true)
+      throw this.#refusal(reasons[code] ?? messageOf(thrown), thrown)
     }
+    this.#ownership.take()
   }
 
   async publish(files: readonly PageFile[]): Promise<void> {
@@ -53,6 +59,9 @@ export class PageListener implements Destination {
       return { contentType, etag: `W/"${sha256Hex(plain).slice(0, 20)}"`, plain, gzipped: gzipSync(plain) }
     }
     this.#filesByPath = new Map(files.map((file) => [`/${file.name}`, served(file)]))
+    const { hasYielded, marks, command } = this.#ownership
+    if (hasYielded && marks.length === 0)
+      throw this.#refusal(`another server had the port. If this one replaces it, run \`${command}\``)
     await this.claim()
   }
 
@@ -65,6 +74,10 @@ export class PageListener implements Destination {
     const closed = new Promise((resolve) => this.#server.close(resolve))
     this.#server.closeAllConnections()
     await closed
+  }
+
+  #refusal(why: string, cause?: unknown): PromhiveError {
+    return new PromhiveError('BAD_REQUEST', `cannot listen on ${this.#address}: ${why}`, {}, cause)
   }
 
   #respond({ method, url = '', headers }: IncomingMessage, response: ServerResponse): void {

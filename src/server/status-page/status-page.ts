@@ -13,6 +13,7 @@ import { readListenAddress, refusal } from '../../analysis/status-page/input.ts'
 import { Notes } from '../../analysis/status-page/notes.ts'
 import { Observer, type Choices } from '../../analysis/status-page/observer.ts'
 import type { Destination } from '../../analysis/status-page/publishing/destination.ts'
+import { Ownership } from '../../analysis/status-page/publishing/ownership.ts'
 import { Publisher, type Standing } from '../../analysis/status-page/publishing/publisher.ts'
 import { StoredPage } from '../../analysis/status-page/publishing/stored-page.ts'
 import type { ChosenCheck, UsedDestination } from '../../analysis/status-page/records.ts'
@@ -195,12 +196,15 @@ export class StatusPage implements StatusPageBackend {
   }
 
   async #openDestination(kind: DestinationKind, address: string): Promise<Destination> {
-    const { settings, outside, clock } = this.#deps
-    if (kind === 'listen') return new PageListener(address)
+    const { settings, outside, clock, random, statusPage } = this.#deps
+    const { node } = this.#standing()
+    const newId = (): string => randomId(random)
+    const ownership = new Ownership(kind, address, { records: statusPage.marks, node, clock, newId })
+    if (kind === 'listen') return new PageListener(address, ownership)
     if (kind === 'directory')
-      return new StoredPage(openDirectory(address, settings, outside.disk, this.#standing().node))
+      return new StoredPage(openDirectory(address, settings, outside.disk, node), ownership, clock)
     const { openPageBucket } = await import('./bucket.ts')
-    return new StoredPage(await openPageBucket(this.#bucketFile, settings, { ...outside, clock }))
+    return new StoredPage(await openPageBucket(this.#bucketFile, settings, { ...outside, clock }), ownership, clock)
   }
 
   #standing(): Standing {

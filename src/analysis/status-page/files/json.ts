@@ -19,6 +19,16 @@ function availability({ dataStartMs, total, runs, days }: PublicHistory): object
   }
 }
 
+/** Whether a published file still shows the state of a service. False for a damaged one. */
+export function showsStates(json: string, nowMs: number): boolean {
+  try {
+    const { expiresAt, services } = JSON.parse(json) as { expiresAt: string; services: { state: string }[] }
+    return Date.parse(expiresAt) > nowMs && services.some(({ state }) => state !== 'unknown')
+  } catch {
+    return false
+  }
+}
+
 export function statusJson(status: PublicStatus): string {
   const document = {
     title: status.title,

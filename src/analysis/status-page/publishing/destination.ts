@@ -3,9 +3,9 @@ import type { PageFile } from '../files/page-files.ts'
 
 /** A place where the page is published. Calls do not overlap, and any of them may be repeated after a failure. */
 export interface Destination {
-  /** Rejects if the page cannot be published there. It publishes nothing yet. */
+  /** Takes the place over at the operator's request, or rejects. It publishes nothing yet. */
   claim(): Promise<void>
-  /** Afterwards, the page there consists of exactly these files. */
+  /** Afterwards, the page there consists of exactly these files. Rejects if the place is another server's. */
   publish(files: readonly PageFile[]): Promise<void>
   /** Removes what was published, and nothing else. */
   withdraw(): Promise<void>

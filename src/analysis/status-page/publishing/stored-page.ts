@@ -2,10 +2,14 @@
 //
 // A list in the folder names the files that are ours. It is extended before a file is written, and shortened after one
 // is removed, so any node can clean up after any crash. A file that is not on it is never replaced or removed.
+// The list's first line is the mark of the server whose page it is (ownership.ts).
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { isPageFileName } from '../files/names.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
+import { showsStates } from '../files/json.ts'
+import { isPageFileName, jsonFile } from '../files/names.ts'
 import type { PageFile } from '../files/page-files.ts'
 import type { Destination } from './destination.ts'
+import type { Ownership } from './ownership.ts'
 
 export interface Folder {
   /** For messages. */
@@ -21,31 +25,46 @@ export interface Folder {
   close(): Promise<void>
 }
 
+type FileList = Readonly<{ mark: string; names: readonly string[] }>
+
 export const listFile = '.promhive-status-page'
 
 export class StoredPage implements Destination {
   readonly #folder: Folder
+  readonly #ownership: Ownership
+  readonly #clock: Clock
   /** The texts that this process has written, by name. It spares a bucket the requests for unchanged files. */
   readonly #written = new Map<string, string>()
 
-  constructor(folder: Folder) {
+  constructor(folder: Folder, ownership: Ownership, clock: Clock) {
     this.#folder = folder
+    this.#ownership = ownership
+    this.#clock = clock
   }
 
   async claim(): Promise<void> {
-    await this.#saveList((await this.#readList()) ?? (await this.#requireEmpty()))
+    const list = await this.#readList()
+    if (list === null) return this.#saveList(await this.#newList())
+    if (this.#isOurs(list)) return this.#saveList(list)
+
+    if (showsStates((await this.#folder.read(jsonFile)) ?? '', this.#clock.nowMs()))
+      throw this.#refusal(
+        'another server publishes there. Stop it, and repeat this when its page has no current status',
+      )
+    this.#written.clear()
+    await this.#saveList({ mark: this.#ownership.take(), names: list.names })
   }
 
   async publish(files: readonly PageFile[]): Promise<void> {
     const folder = this.#folder
-    const owned = (await this.#readList()) ?? (await this.#requireEmpty())
+    const { mark, names: owned } = await this.#ownList()
 
     const names = files.map(({ name }) => name)
     const newNames = names.filter((name) => !owned.includes(name))
     const existing = newNames.length === 0 ? [] : await folder.list()
     const taken = newNames.filter((name) => existing.includes(name))
     const ours = [...owned, ...newNames.filter((name) => !taken.includes(name))]
-    if (ours.length > owned.length) await this.#saveList(ours)
+    if (ours.length > owned.length) await this.#saveList({ mark, names: ours })
 
     for (const name of newNames) this.#written.delete(name)
     for (const file of files) {
@@ -58,14 +77,15 @@ export class StoredPage implements Destination {
 
     const obsolete = ours.filter((name) => !names.includes(name))
     await this.#removeFiles(obsolete)
-    if (obsolete.length > 0) await this.#saveList(ours.filter((name) => names.includes(name)))
+    if (obsolete.length > 0) await this.#saveList({ mark, names: ours.filter((name) => names.includes(name)) })
     if (taken.length > 0) throw this.#refusal(`${taken.join(', ')} is somebody else's file, and is not replaced`)
   }
 
   async withdraw(): Promise<void> {
-    const owned = await this.#readList()
-    if (owned === null) return
-    await this.#removeFiles(owned)
+    const list = await this.#readList()
+    this.#ownership.setYielded(false)
+    if (list === null || !this.#isOurs(list)) return
+    await this.#removeFiles(list.names)
     await this.#folder.remove(listFile)
   }
 
@@ -80,20 +100,42 @@ export class StoredPage implements Destination {
     }
   }
 
+  #isOurs({ mark }: FileList): boolean {
+    return this.#ownership.marks.includes(mark)
+  }
+
+  /** Creates the list or renews its mark, as needed. Rejects if the folder is another server's. */
+  async #ownList(): Promise<FileList> {
+    const ownership = this.#ownership
+    const found = await this.#readList()
+    if (found === null ? ownership.hasYielded : !this.#isOurs(found)) {
+      ownership.setYielded(true)
+      throw this.#refusal(`another server has published there. If this one replaces it, run \`${ownership.command}\``)
+    }
+
+    const list = found === null ? await this.#newList() : { ...found, mark: ownership.renew(found.mark) }
+    if (list.mark !== found?.mark) await this.#saveList(list)
+    return list
+  }
+
   /** Null if the folder has no page. */
-  async #readList(): Promise<string[] | null> {
-    return (await this.#folder.read(listFile))?.split(/\r?\n/).filter(isPageFileName) ?? null
+  async #readList(): Promise<FileList | null> {
+    const [mark, ...lines] = (await this.#folder.read(listFile))?.split(/\r?\n/) ?? []
+    return mark === undefined ? null : { mark, names: lines.filter(isPageFileName) }
   }
 
-  #saveList(names: readonly string[]): Promise<void> {
-    return this.#folder.write({ name: listFile, contentType: 'text/plain', text: `${names.join('\n')}\n` })
+  #saveList({ mark, names }: FileList): Promise<void> {
+    return this.#folder.write({ name: listFile, contentType: 'text/plain', text: `${[mark, ...names].join('\n')}\n` })
   }
 
-  /** Other files might become public with the page, or their program might read ours. */
-  async #requireEmpty(): Promise<[]> {
+  /** The folder must be empty. Other files might become public with the page, or their program might read ours. */
+  async #newList(): Promise<FileList> {
     const hasFiles = (await this.#folder.list()).some((name) => name !== '' && !name.startsWith('.'))
     if (hasFiles) throw this.#refusal('it has other files. Choose a new or empty one')
-    return []
+    // A folder that cannot be written is tried again and again, which must not rewrite the record each time
+    const known = this.#ownership.marks.at(-1)
+    this.#ownership.setYielded(false)
+    return { mark: known ?? this.#ownership.take(), names: [] }
   }
 
   #refusal(why: string): PromhiveError {

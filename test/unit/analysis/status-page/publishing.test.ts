@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { directoryFolder } from '../../../../src/analysis/status-page/publishing/directory.ts'
+import { Ownership } from '../../../../src/analysis/status-page/publishing/ownership.ts'
 import { Publisher } from '../../../../src/analysis/status-page/publishing/publisher.ts'
 import { StoredPage } from '../../../../src/analysis/status-page/publishing/stored-page.ts'
 import { openStatusPageRecords } from '../../../../src/analysis/status-page/records.ts'
@@ -16,18 +17,24 @@ const pageNames = ['.promhive-status-page', 'feed.atom', 'index.html', 'shop.svg
 function newWorld() {
   const clock = simulatedClock(1e12)
   const disk = simulatedDisk(simulatedRandom(1))
-  const { nodes } = openStatusPageRecords('/data', { clock, disk, logger: silentLogger })
+  const recordsIn = (data) => openStatusPageRecords(data, { clock, disk, logger: silentLogger })
+  const ownRecords = recordsIn('/data')
+  let ids = 0
   const world = {
     clock,
     disk,
     destinations: { listen: '', directory: '/www', bucket: false },
     services: [{ id: 'shop', name: 'Shop', state: 'up', history: null }],
+    /** The data directories of the servers on which the page is off. */
+    turnedOff: [] as string[],
     liveNodes: [] as number[],
     failingNodes: [] as number[],
     /** The node and the time of each write of status.json. */
     writes: [] as [node: number, ms: number][],
     json: (directory = '/www') => JSON.parse(utf8Text(disk.read(`${directory}/status.json`))),
-    async start(node = 0) {
+    /** A server on another data directory is a copy, and has it as its title. */
+    async start(node = 0, data = '') {
+      const { nodes, marks } = data === '' ? ownRecords : recordsIn(data)
       const open = async (kind, address) => {
         const folder = directoryFolder(disk, kind === 'bucket' ? '/bucket' : address, String(node))
         const write = async (file) => {
@@ -35,7 +42,8 @@ function newWorld() {
           if (file.name === 'status.json') world.writes.push([node, clock.nowMs()])
           await folder.write(file)
         }
-        return new StoredPage({ ...folder, write })
+        const ownership = new Ownership(kind, address, { records: marks, node, clock, newId: () => `mark${ids++}` })
+        return new StoredPage({ ...folder, write }, ownership, clock)
       }
       const publisher = new Publisher({
         open,
@@ -43,8 +51,14 @@ function newWorld() {
         clock,
         logger: silentLogger,
         onResult() {},
-        observe: async () => ({ ...base, checkedMs: clock.nowMs(), services: world.services }),
-        destinations: () => world.destinations,
+        observe: async () => ({
+          ...base,
+          title: data,
+          checkedMs: clock.nowMs(),
+          expiresMs: clock.nowMs() + 300_000,
+          services: world.services,
+        }),
+        destinations: () => (world.turnedOff.includes(data) ? {} : world.destinations),
         standing: () => ({
           node,
           isMember: true,
@@ -120,4 +134,54 @@ it('one node writes the bucket, and the next takes over while it fails', async (
   await publishers[0].stop()
   expect(world.json('/bucket').state).toBe('up')
   expect(await writersAfter(() => (world.liveNodes = [2, 3]))).toEqual([2])
+})
+
+it("a restored copy neither replaces nor removes the original's page, and does not take its place", async () => {
+  const world = newWorld()
+  const original = await world.start()
+  const copy = await world.start(0, '/restored')
+  expect(copy.used[0].problem).toContain('run `promhive status-page publish --directory=/www`')
+  await expect(copy.tryAndSave({ directory: '/www' }, expect.unreachable)).rejects.toThrow('another server publishes')
+  await copy.stop()
+
+  world.turnedOff = ['/staging']
+  world.disk.makeDirectory('/staging/promhive')
+  const nodesFile = 'promhive/status-page-nodes.json'
+  world.disk.write(`/staging/${nodesFile}`, world.disk.read(`/restored/${nodesFile}`))
+  expect((await world.start(0, '/staging')).used).toEqual([])
+  expect(world.json()).toMatchObject({ title: '', state: 'up' })
+
+  world.turnedOff = ['']
+  await original.refresh()
+  await world.start(0, '/restored')
+  expect(world.disk.list('/www')).toEqual([])
+})
+
+it('a restored server takes over on request, and the original then stays away', async () => {
+  const world = newWorld()
+  await (await world.start()).stop()
+  const restored = await world.start(0, '/restored')
+  await restored.tryAndSave({ directory: '/www' }, () => {})
+  await restored.refresh()
+  expect((await world.start()).used[0].problem).toContain('another server has published there')
+  expect(world.json()).toMatchObject({ title: '/restored', state: 'up' })
+})
+
+it('a copy of the whole disk soon stops, and a restart with a full disk keeps the page', async () => {
+  const world = newWorld()
+  const original = await world.start(0, '/original')
+  await world.clock.advance(200_000)
+  world.disk.makeDirectory('/clone/promhive')
+  const marksFile = 'promhive/status-page-marks.json'
+  world.disk.write(`/clone/${marksFile}`, world.disk.read(`/original/${marksFile}`))
+  const clone = await world.start(0, '/clone')
+  await world.clock.advance(200_000)
+  expect([original, clone].map(({ used }) => used[0].problem !== '')).toEqual([false, true])
+  expect(world.json().title).toBe('/original')
+
+  const rename = world.disk.rename.bind(world.disk)
+  world.disk.rename = (from, to) => (to.startsWith('/original/') ? expect.unreachable('full') : rename(from, to))
+  await world.clock.advance(200_000)
+  await original.stop()
+  expect((await world.start(0, '/original')).used[0].problem).toBe('')
 })
