@@ -17,6 +17,7 @@ export const serverFaultKinds = [
   'damaged-data',
   'failing-bucket',
   'failing-remote-write',
+  'failing-status-page',
 ] as const
 export type ServerFaultKind = (typeof serverFaultKinds)[number]
 

@@ -187,6 +187,16 @@ export const metricFaults: readonly MetricFault[] = [
     advice: 'An endpoint refuses them. The log has its response.',
   },
   {
+    kind: 'failing-status-page',
+    cause: 'publishing',
+    severity: 'warning',
+    afterLookbacks: 1,
+    metrics: ['promhive_status_page_failing_destinations'],
+    holds: 'if-positive',
+    subject: (node) => `${node} cannot publish the status page`,
+    advice: 'Visitors may see no current status, and no new notes. `promhive status-page list` says why.',
+  },
+  {
     ...failedReload('configuration', 'prometheus_config_last_reload_successful'),
     subject: (node) => `The configuration of ${node} does not load`,
     advice: 'The previous one stays in use, and a restart may fail. The log names the file and the line.',

@@ -19,6 +19,7 @@ it('every metric of a fault exists', () => {
 it.each([
   { metric: 'prometheus_config_last_reload_successful', values: [1, 0, 0, 1], holds: [0, 1, 1, 0] },
   { metric: 'promhive_storage_losses', values: [0, 2, 0], holds: [0, 1, 0] },
+  { metric: 'promhive_status_page_failing_destinations', values: [0, 1, 0], holds: [0, 1, 0] },
   { metric: 'promhive_appends_refused_total', values: [3, 3, 3, 4, 4, 4], holds: [1, 1, 0, 1, 1, 0] },
   {
     metric: 'promhive_remote_write_dropped_backlogs_total',

@@ -48,6 +48,7 @@ const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labe
   'damaged-data': { name: 'Damaged data', link: ({ cause }) => (cause === 'bucket' ? 'history' : 'tsdb-status') },
   'failing-bucket': { name: 'Failing bucket', link: () => 'history' },
   'failing-remote-write': { name: 'Failing remote write', link: () => manualLink('remote-write') },
+  'failing-status-page': { name: 'Failing status page', link: () => 'status-page' },
   'silent-sender': {
     name: 'Silent sender',
     link: ({ job = '', instance }) => {
