@@ -152,6 +152,7 @@ describe.skipIf(missing !== '')(`a status page ${missing}`, { timeout: 180_000 }
     await silence('private-comment', {})
     isBroken = true
     await eventually(states).toEqual({ Shop: 'down', API: 'up' })
+    expect((await published()).services[0].availability.downMs).toBeGreaterThan(0)
 
     const { incidents } = (await (await fetch(`${url}/api/promhive/incidents`)).json()).data
     await page.setViewportSize({ width: 390, height: 800 })

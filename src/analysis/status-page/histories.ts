@@ -37,9 +37,16 @@ export class Histories {
     this.#clock = clock
   }
 
-  /** One for each group; null where there is none yet. */
-  async of(groups: readonly Group[], timezone: string): Promise<(PublicHistory | null)[]> {
-    const request = groups.map((group) => groupKey(group, timezone)).join()
+  /**
+   * One for each group; null where there is none yet.
+   * @param downKeys the checks that are down. A change reads anew, so that no outage is shown beside 100 %.
+   */
+  async of(
+    groups: readonly Group[],
+    timezone: string,
+    downKeys: ReadonlySet<string>,
+  ): Promise<(PublicHistory | null)[]> {
+    const request = [...groups.map((group) => groupKey(group, timezone)), ...downKeys].join()
     const atMs = this.#clock.monotonicMs()
     const isDue = request !== this.#last.request || atMs - this.#last.atMs >= refreshMs
     if (isDue && groups.length > 0 && this.#running === null) {

@@ -76,7 +76,8 @@ export class Observer {
       .map(({ id, name, checks }) => ({ id, name, checks: checks.map((check) => this.#resolve(check)) }))
     const targets = services.flatMap(({ checks }) => checks.flatMap(({ live }) => live ?? []))
     const groups = services.map(({ checks }) => checks.map(({ name }) => name))
-    const [statuses, histories] = await Promise.all([this.#tryToRead(targets), this.#histories.of(groups, timezone)])
+    const statuses = await this.#tryToRead(targets)
+    const histories = await this.#histories.of(groups, timezone, this.#downKeys)
 
     const nowMs = Math.floor(this.#clock.nowMs())
     const windows = this.#sources.maintenance
