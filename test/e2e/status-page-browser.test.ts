@@ -90,6 +90,22 @@ describe.skipIf(missing !== '')(`the published status page ${missing}`, { timeou
     await eventually(text).toContain('Outage affecting Shop')
   })
 
+  it('a badge that may run its script follows changes, and expires', async () => {
+    const { page } = await open(healthyStatus(Date.now()), { browserMs: Date.now() })
+    await page.goto(`${url}shop.svg`)
+    const shown = () => page.locator('text:visible').allTextContents()
+    await page.clock.fastForward(4 * minuteMs)
+    expect(await shown()).toContain('operational')
+
+    status = brokenStatus(Date.now() + 10 * minuteMs)
+    await page.clock.fastForward(6.1 * minuteMs)
+    await eventually(() => shown().catch(String)).toContain('outage')
+
+    isUp = false
+    await page.clock.fastForward(11 * minuteMs)
+    expect(await shown()).toEqual(['Shop', 'no current status'])
+  })
+
   it('without scripts, it is complete, and expires five minutes after it was loaded', async () => {
     const { page, text } = await open(healthyStatus(Date.now()), { javaScriptEnabled: false })
     expect(await text()).toMatch(/^All services are operational[^]*out of date[^]*Payments/)

@@ -1,9 +1,10 @@
 // The badge of a service: an SVG image with its name and state, for other pages to embed.
 //
-// An image runs no script, so it cannot notice that it is old. Instead it shows the time of its state.
+// In an `img` it runs no script and has no clock, so it cannot notice that it is old. It therefore says as of when its
+// state holds. In an `object` or a tab of its own, its script replaces an expired state.
 import { serviceStateTexts, type ServiceState } from '../../../../protocols/http/availability/status-page.ts'
 import { currentMs, type PublicService, type PublicStatus } from '../public-status.ts'
-import { markup, type Markup } from './markup.ts'
+import { markup, Markup } from './markup.ts'
 import { printTime } from './wording.ts'
 
 /** All are dark enough for white text. */
@@ -28,15 +29,29 @@ function widthOf(text: string): number {
   return Math.ceil(widths.reduce((sum, width) => sum + width, 0))
 }
 
-export function badgeSvg({ name, state }: PublicService, { checkedMs, timezone }: PublicStatus): string {
-  const segments = [
-    { text: name, color: nameColor },
-    { text: serviceStateTexts[state].toLowerCase(), color: colors[state] },
-  ]
-  // The time is rounded down, so that a bucket does not get every badge again each minute
-  if (state !== 'unknown' && checkedMs !== null)
-    segments.push({ text: printTime(checkedMs - (checkedMs % currentMs), timezone), color: timeColor })
+type Segment = Readonly<{ text: string; color: string }>
 
+const stateSegment = (state: ServiceState): Segment => ({
+  text: serviceStateTexts[state].toLowerCase(),
+  color: colors[state],
+})
+
+/** A badge that expires while it is open loads the newest one, if there is any. */
+const expiryScript = new Markup(`
+const badge = document.documentElement
+const remainingMs = badge.dataset.expires - Date.now()
+async function expire() {
+  const expired = badge.getElementById('expired')
+  badge.getElementById('current').remove()
+  badge.querySelector('title').textContent = expired.dataset.title
+  expired.removeAttribute('display')
+  const response = remainingMs > 0 ? await fetch(location.href, { cache: 'no-cache' }).catch(() => null) : null
+  if (response?.ok) location.reload()
+}
+setTimeout(expire, Math.max(0, remainingMs))
+`)
+
+function drawing(segments: readonly Segment[]): Readonly<{ shapes: Markup[]; width: number; title: string }> {
   const shapes: Markup[] = []
   let width = 0
   for (const { text, color } of segments) {
@@ -45,10 +60,30 @@ export function badgeSvg({ name, state }: PublicService, { checkedMs, timezone }
       <text x="${width + padding}" y="15" textLength="${textWidth}" lengthAdjust="spacingAndGlyphs">${text}</text>`)
     width += textWidth + 2 * padding
   }
-  return markup`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="22" role="img">
-    <title>${segments.map(({ text }) => text).join(', ')}</title>
+  return { shapes, width, title: segments.map(({ text }) => text).join(', ') }
+}
+
+export function badgeSvg({ name, state }: PublicService, { checkedMs, expiresMs, timezone }: PublicStatus): string {
+  const nameSegment = { text: name, color: nameColor }
+  const segments = [nameSegment, stateSegment(state)]
+  // The times are rounded, so that a bucket does not get every badge again each minute
+  const roundDown = (ms: number): number => ms - (ms % currentMs)
+  const hasState = state !== 'unknown'
+  if (hasState && checkedMs !== null)
+    segments.push({ text: `as of ${printTime(roundDown(checkedMs), timezone)}`, color: timeColor })
+
+  const current = drawing(segments)
+  const expired = drawing([nameSegment, stateSegment('unknown')])
+  const width = Math.max(current.width, expired.width)
+  const expiry = hasState && markup` data-expires="${roundDown(expiresMs) + currentMs}"`
+  return markup`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="22" role="img"${expiry}>
+    <title>${current.title}</title>
     <clipPath id="corners"><rect width="${width}" height="22" rx="5"/></clipPath>
-    <g clip-path="url(#corners)" fill="#fff" font-family="Helvetica, Arial, sans-serif" font-size="12">${shapes}</g>
+    <g clip-path="url(#corners)" fill="#fff" font-family="Helvetica, Arial, sans-serif" font-size="12">
+    <g id="current">${current.shapes}</g>
+    ${hasState && markup`<g id="expired" display="none" data-title="${expired.title}">${expired.shapes}</g>`}
+    </g>
+    ${hasState && markup`<script>${expiryScript}</script>`}
     </svg>
   `.text
 }
