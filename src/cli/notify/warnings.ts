@@ -6,12 +6,13 @@ import type { ConfigFiles } from '../../config/config-files.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
 import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { groupInterval, receiverName, retryFlag } from '../init/alertmanager-file.ts'
 import { knownTargets, machineOf, matcherOf, targetsOf } from './known-targets.ts'
 import { descendantsOf, isFallback, takesAll } from './routes.ts'
-import { teamRoutesOf } from './team-routes.ts'
+import { ownDivertingRoutes, teamRoutesOf } from './team-routes.ts'
 
 /** What `init` wrote up to release 0.10. Another value is the user's own choice. */
 const olderGroupIntervalMs = 5 * 60_000
@@ -32,6 +33,7 @@ export function notificationWarnings(
     ...unmatchedInstances(top, jobs, files),
     ...mistypedTeams(top, jobs, files),
     ...routesAfterFallback(top),
+    ...routesAfterTeams(top),
   ]
   return Array.from(new Set(warnings), (warning) => `${config.file}: ${warning}`)
 }
@@ -98,6 +100,22 @@ function mistypedTeams(top: RouteOptions, jobs: readonly ScrapeJob[], files: Con
   return Array.from(targetsByTeam).flatMap(([team, [target]]) => {
     const hint = team === '' || routedTeams.has(team) ? undefined : spellingHint(team, routedTeams)
     return hint ? `the team ${team} of ${target!.name} has no channel, so the default ones get its alerts: ${hint}` : []
+  })
+}
+
+/** A team's route continues only if the user had routes when it was added. */
+function routesAfterTeams(top: RouteOptions): string[] {
+  const ownRoutes = ownDivertingRoutes(top)
+  return teamRoutesOf(top).flatMap(({ team, route: teamRoute }) => {
+    const missesTeam = (route: RouteOptions): boolean =>
+      top.routes.indexOf(route) > top.routes.indexOf(teamRoute) &&
+      route.matchers.every((matcher) => matcher.name !== teamLabel || matcher.matches(team))
+    const route = teamRoute.continue ? undefined : ownRoutes.find(missesTeam)
+    if (route === undefined) return []
+    return (
+      `the route with ${printMatchers(route.matchers)} misses the alerts of the team ${team}. ` +
+      `Give that team's route "continue: true", or this one the matcher ${teamLabel}!=${JSON.stringify(team)}`
+    )
   })
 }
 

@@ -2,7 +2,7 @@
 // its outage becomes one notification.
 import { noMachine } from '../../../protocols/http/targets/target-settings.ts'
 import { labelValue } from '../../core/model/labels.ts'
-import { machineLabel } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { addressOf, isOnLoopback, type Argument } from './argument.ts'
 import type { TargetRequest } from './request.ts'
 import type { FileTarget, TargetFiles } from './target-files.ts'
@@ -11,6 +11,13 @@ export const withoutPort = (name: string): string => name.replace(/:\d+$/, '')
 export const isExporter = ({ address }: Readonly<{ address: string }>): boolean => !address.includes('://')
 /** '' if the target belongs to none. */
 export const machineOf = ({ labels }: FileTarget): string => labelValue(labels, machineLabel)
+
+/** The team that all exporters of a machine have; '' if there is none. */
+export function teamOfMachine(machine: string, listed: readonly FileTarget[]): string {
+  const exporters = listed.filter((target) => machine !== '' && isExporter(target) && machineOf(target) === machine)
+  const [team = '', ...otherTeams] = new Set(exporters.map(({ labels }) => labelValue(labels, teamLabel)))
+  return otherTeams.length === 0 ? team : ''
+}
 
 /** Null for a cron job, whose name is no host. */
 export function hostOf(address: string): string | null {

@@ -1,5 +1,6 @@
 // Saves the targets of a trial: as new ones, or in place of one that was added before.
 import { PromhiveError } from '../../core/base/errors.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { newCronToken } from '../../ingest/checks/cron-token.ts'
 import { optionLabels } from '../../ingest/checks/definition.ts'
 import { unsetTokenHash } from './argument.ts'
@@ -9,6 +10,7 @@ import { inSlices, type TargetContext } from './context.ts'
 import { findDuplicate, findReplaced, notesOnExisting, refuseOtherSettings, refuseTakenNames } from './duplicates.ts'
 import type { TriedTarget } from './findings.ts'
 import { editableTargets, findById } from './listing.ts'
+import { isExporter, teamOfMachine } from './machines.ts'
 import { newPositionOf, positionOf, refuseCycles } from './parents.ts'
 import type { SetupChange } from './planned-edits.ts'
 import { withSetup } from './setup-writing.ts'
@@ -43,10 +45,19 @@ export async function saveTarget(trial: Trial, context: TargetContext): Promise<
     if (existing !== undefined) refuseOtherSettings(existing, trial.targets[index]!, trial.request)
   refuseCycles(trial.targets.map(newPositionOf), listed.map(positionOf))
 
+  // Otherwise the alerts of a service that is installed later would miss the team of its machine
+  const writeNew = (target: TriedTarget): SavedTarget => {
+    const machine = target.labels[machineLabel] ?? ''
+    const team = isExporter(target) && trial.request.team === undefined ? teamOfMachine(machine, listed) : ''
+    if (team === '') return write(trial, target, null, files, context)
+    const saved = write(trial, { ...target, labels: { ...target.labels, [teamLabel]: team } }, null, files, context)
+    return { ...saved, notes: [`${saved.instance} has the team ${team}, as the other exporters of ${machine} do.`] }
+  }
+
   return saveWithSetup(trial, files, context, () =>
     trial.targets.map((target, index) => {
       const existing = duplicates[index]
-      if (existing === undefined) return write(trial, target, null, files, context)
+      if (existing === undefined) return writeNew(target)
       const notes = notesOnExisting(existing, target, trial.request)
       return { ...describeSaved(target, existing.file, files), instance: existing.instance, isNew: false, notes }
     }),

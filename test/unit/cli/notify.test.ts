@@ -263,6 +263,20 @@ describe('a team', () => {
     expect(await notify('remove', 'webhook')).toContain('would reach nobody')
   })
 
+  it('is named by `promhive check` if a later route of the user misses its alerts', async () => {
+    const { notify, warnings, path, read } = setUp(currentFile)
+    await notify('add', hook('a'), '--team=shop')
+    const original = read()
+    const warningsWith = (matchers: string, continues = false) => {
+      const routes = `$&\n      continue: ${continues}\n    - { matchers: [${matchers}], receiver: pager }`
+      writeFileSync(path, `${original.replace('receiver: team-shop', routes)}  - name: pager\n`)
+      return warnings()
+    }
+    expect(warningsWith('severity=critical')).toEqual([expect.stringContaining('misses the alerts of the team shop')])
+    expect(warningsWith('severity=critical', true)).toEqual([])
+    expect(warningsWith('severity=critical, team!=shop')).toEqual([])
+  })
+
   it('is named by `promhive check` if it seems mistyped', async () => {
     const { notify, warnings, directory } = setUp(currentFile)
     await notify('add', hook('a'), '--team=shop')

@@ -67,6 +67,16 @@ describe('a team', () => {
     expect(home.labelOfEach('team')).toEqual({ 'db1:1': 'shop', 'db1:2': 'shop' })
   })
 
+  it('is that of its machine for a new exporter, unless that is given or ambiguous', async () => {
+    const home = setUp()
+    await home.add('127.0.0.1:1', { name: 'db1', job: 'node', team: 'shop' })
+    expect(await home.add('127.0.0.1:2')).toContain('has the team shop')
+    await home.add(site)
+    await home.add('127.0.0.1:3', { team: 'none' })
+    await home.add('127.0.0.1:4')
+    expect(home.labelOfEach('team')).toEqual({ 'db1:1': 'shop', '127.0.0.1:2': 'shop' })
+  })
+
   it.each(['', ' shop', 'a\nb', 'x'.repeat(101)])('cannot be %j', (team) =>
     expect(setUp().add(site, { team })).rejects.toThrow('for a team'),
   )
