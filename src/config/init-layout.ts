@@ -52,5 +52,8 @@ export const selfScrapePasswordFile = 'promhive.password'
 /** The private variables of the service. */
 export const variablesFileName = 'variables.env'
 
+/** Beside the configuration: the bucket of the status page, with its keys. */
+export const statusPageBucketFile = 'status-page-bucket.yml'
+
 /** Where `promhive export` writes by default, beside the configuration. */
 export const exportDirectory = 'exported'

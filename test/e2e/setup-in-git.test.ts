@@ -30,7 +30,7 @@ async function commitAndClone(home: Directory): Promise<Directory> {
 it('commits no secret, and only a clone passes the check without them', { timeout: 180_000 }, async () => {
   const home = setupDirectory()
   home.write('.gitignore', 'notes.txt')
-  for (const name of ['all-password', 'all-token', 'shop-password', 'shop-token', 'admin', 'bob', 'login'])
+  for (const name of ['all-password', 'all-token', 'shop-password', 'shop-token', 'admin', 'bob', 'login', 'refused'])
     home.write(name, `s3cret-${name}\n`)
   home.write('headers', 'X-Key: s3cret-header\n')
   await home.init(`${channelFlags('all')} --heartbeat=${url}/s3cret-beat --password-file=admin`)
@@ -43,9 +43,16 @@ it('commits no secret, and only a clone passes the check without them', { timeou
   ])
     expect(await home.run(line)).toMatch(/^0: /)
 
+  // The file of a password is ignored even if its command fails
+  expect(await home.run(`add ${url}/c --user=ann --password-file=refused`)).toMatch(/^1: /)
+  // Files that the manual has users write, and the copy of an editor
+  for (const name of ['ci.token', 'shop1.password', 'server.key', 'status-page-bucket.yml', '.a.secret.swp'])
+    home.write(name, 's3cret\n')
+  home.write('rules/vault.secrets-expiry.yml', 'groups: []\n')
+
   // Each channel has its secret, ntfy also its topic, and PagerDuty its proxy. The old heartbeat's is gone
   const secrets = readdirSync(join(home.path, 'secrets')).map((name) => `secrets/${name}`)
-  const kinds = ['slack', 'discord', 'teams', 'webhook', 'ntfy', 'bot', 'key', 'proxy']
+  const kinds = ['slack', 'discord', 'teams', 'webhook', 'ntfy', 'bot', 'key', 'proxy', 'password', 'token']
   expect(secrets.flatMap((name) => /(?<=s3cret-)[\w-]+/.exec(home.read(name)) ?? []).sort()).toEqual(
     ['other-beat', ...kinds.flatMap((kind) => [`all-${kind}`, `shop-${kind}`])].sort(),
   )
@@ -55,9 +62,10 @@ it('commits no secret, and only a clone passes the check without them', { timeou
   expect(await home.run('check')).not.toMatch(/^1: |WARNING|Not checked/)
 
   const clone = await commitAndClone(home)
+  expect(clone.read('rules/vault.secrets-expiry.yml')).toBe('groups: []\n')
   const checked = await clone.run('check')
   expect(checked).toMatch(/^0: [^]*alertmanager.yml SUCCESS[^]*\nNot checked, because git does not have them: /)
-  for (const name of [...secrets, 'web.yml', 'access.yml']) expect(checked).toContain(name)
+  for (const name of [...secrets, 'promhive.password', 'web.yml', 'access.yml']) expect(checked).toContain(name)
 
   const server = clone.start()
   await server.exited
@@ -101,8 +109,9 @@ it('prepares the setup of an earlier release', { timeout: 180_000 }, async () =>
   )
   expect(await home.run('check')).toContain('git would get the secret')
 
-  home.write('own-password', 's3cret4')
   home.write('prometheus.yml', withJob('password_file: own-password'))
+  expect(await home.run('check')).toMatch(/^1: [^]*git would get \S+own-password[^]*cannot find \S+own-password/)
+  home.write('own-password', 's3cret4')
   expect(await home.run('init --git')).toMatch(/^0: Wrote .*\.gitignore\.\nGit will not get the secrets/)
   expect(await home.run('notify list')).toBe(channels)
   expect(home.read('alertmanager.yml').length).toBeLessThan(2_000)

@@ -45,6 +45,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   )
   const installation = findInstallation(directory, io, 'config.file')
   const context = targetContext(installation, io, 'write')
+  ignoreAlso(installation.directory, [passwordFile, headersFile, flags['proxy.passwordFile']])
   const durations = { ...(every !== undefined && { everyMs: every }), ...(grace !== undefined && { graceMs: grace }) }
   const headers = await readLogin({ user, passwordFile, headersFile }, io)
 
@@ -70,7 +71,6 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   const savedTargets = replace
     ? await changeTargets(replacements, context, { isWholeMachine })
     : await saveNew(trial, context)
-  ignoreAlso(installation.directory, [passwordFile, headersFile, flags['proxy.passwordFile']])
   const setupChanges = savedTargets.flatMap((saved) => saved.setupChanges)
   for (const change of setupChanges) printChange(change, io)
 

@@ -13,7 +13,8 @@ import { flagsFile } from '../init/setup.ts'
 import { flagsIn } from '../init/start-file.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
 import type { CheckIo } from '../tool/check/io.ts'
-import { dataPathOf, isPreparedForGit, privatePathsOf } from './ignore-file.ts'
+import { dataPathOf, isPreparedForGit } from './ignore-file.ts'
+import { allPrivatePaths } from './private-files.ts'
 
 /** Valid as a URL, a token and a password. */
 const standIn = 'https://secret.invalid/'
@@ -23,7 +24,7 @@ export type Clone = Readonly<{
   /** Both have stand-ins for the missing secrets. */
   io: CheckIo
   env: Environment
-  /** Whether a file that the flags name is missing on purpose. */
+  /** Whether a file that the flags or the configuration name is missing on purpose. */
   lacks: (path: string) => boolean
   /** The files and variables that the check has needed, and the clone lacks. */
   unchecked: ReadonlySet<string>
@@ -47,7 +48,6 @@ export function findClone(realIo: CheckIo): Clone | null {
   const args = isOfService ? localArgs() : flagsIn(decodeText(readFile(startFile)))
   if (args === undefined) return null
   const flags = parseServiceFlags(args)
-  const privatePaths = privatePathsOf(flags, directory)
   const hasData = !isOfService && exists(dataPathOf(flags))
   if (hasData || exists(secretsDirectory) || exists(selfScrapePasswordFile)) return null
 
@@ -65,9 +65,11 @@ export function findClone(realIo: CheckIo): Clone | null {
       requiredVariables.add(name!)
     return bytes
   }
+  const glob: CheckIo['glob'] = (pattern, warn) => realIo.glob(local(pattern), warn)
+  const privatePaths = allPrivatePaths(flags, { readFile, glob, env: processEnvironment }, directory)
   return {
     args,
-    io: { ...realIo, readFile: readOrStandIn, exists, glob: (pattern, warn) => realIo.glob(local(pattern), warn) },
+    io: { ...realIo, readFile: readOrStandIn, exists, glob },
     env(name) {
       const value = processEnvironment(name)
       if (value !== undefined || !requiredVariables.has(name)) return value
@@ -76,7 +78,7 @@ export function findClone(realIo: CheckIo): Clone | null {
     },
     lacks(path) {
       const isLacking = path !== '' && privatePaths.includes(resolve(path)) && !exists(path)
-      if (isLacking) unchecked.add(path)
+      if (isLacking) unchecked.add(local(path).replace(`${directory}/`, ''))
       return isLacking
     },
     unchecked,

@@ -1,10 +1,12 @@
 // Finds the secrets that are written in the files which git gets.
-import { resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import type { ConfigSource } from '../../config/config-files.ts'
 import { loadConfig } from '../../config/prometheus-config.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { decodeText } from '../../core/base/text-file.ts'
+import { notIgnored } from './ignore-file.ts'
 import { writtenSecrets } from './moved-secrets.ts'
+import { allPrivatePaths } from './private-files.ts'
 
 /** A sentence for each, which names its place and the remedy. */
 export function exposedSecrets(flags: ServeFlags, source: ConfigSource, workingDirectory: string): string[] {
@@ -24,6 +26,11 @@ export function exposedSecrets(flags: ServeFlags, source: ConfigSource, workingD
       )
   }
 
+  for (const path of notIgnored(dirname(configFile), allPrivatePaths(flags, source, workingDirectory)))
+    problems.push(`git would get ${path}. \`promhive init --git\` adds it to .gitignore`)
+
+  if (flags['cluster.nats'].split(',').some((url) => Boolean(URL.parse(url)?.password)))
+    problems.push('git would get the password in --cluster.nats. Use --cluster.nats-password-file')
   if (flags['objstore.config'] !== '') problems.push('git would get --objstore.config. Use --objstore.config-file')
   return problems
 }

@@ -1,6 +1,6 @@
 // The .gitignore of an installation: which paths it must cover, and its text.
 import { readFileSync } from 'node:fs'
-import { basename, isAbsolute, join, relative, resolve } from 'node:path'
+import { isAbsolute, join, relative, resolve } from 'node:path'
 import {
   accessFileName,
   formerNamesMarker,
@@ -8,9 +8,9 @@ import {
   removedSuffix,
   secretsDirectory,
   secretSuffix,
-  selfScrapePasswordFile,
   sharedChangesFile,
   sharedMarker,
+  statusPageBucketFile,
   variablesFileName,
   webFileName,
 } from '../../config/init-layout.ts'
@@ -21,15 +21,24 @@ import { replaceFiles, type FileChange } from '../../core/ports/node/files/repla
 
 export const ignoreFileName = '.gitignore'
 
-/** Also covers the secret of a hive, those of checks, and the copies that editors make of them. */
-const secretPattern = `*${secretSuffix}*`
+/** Also covers the secret of a hive, and those of checks. */
+const secretPattern = `*${secretSuffix}`
 
+/**
+ * The second pattern is for the copies that editors make, and leaves out rules such as `vault.secrets-expiry.yml`.
+ * No command learns where the user saves a printed token, so the names that the manual uses are listed too.
+ */
 const usualLines = `# Secrets of Promhive. A backup has them
 ${secretPattern}
+${secretPattern}[.~#]*
+*.token
+*.password
+*.key
 /${secretsDirectory}/
 /${webFileName}
 /${accessFileName}
-/${selfScrapePasswordFile}
+/bucket.yml
+/${statusPageBucketFile}
 /${variablesFileName}
 /${sharedChangesFile}
 
@@ -64,14 +73,27 @@ export function withIgnored(text: string, directory: string, paths: readonly str
     before + (before === '' || before.endsWith('\n') ? '' : lineEnd) + lines.replaceAll('\n', lineEnd)
 
   let result = coversSecrets(text) ? text : append(text, text === '' ? usualLines : `\n${usualLines}`)
-  for (const path of paths.map((absolutePath) => relative(directory, absolutePath))) {
-    if (path === '' || /^\.\.(\/|$)/.test(path) || isAbsolute(path) || basename(path).includes(secretSuffix)) continue
-    const pattern = `/${path.replace(/[\\*?[\] ]/g, '\\$&')}`
-    const covers = (line: string): boolean =>
-      line.startsWith('/') && `${pattern}/`.startsWith(line.endsWith('/') ? line : `${line}/`)
-    if (![...linesOf(usualLines), ...linesOf(result)].some(covers)) result = append(result, `${pattern}\n`)
-  }
+  for (const path of paths.map((absolutePath) => relative(directory, absolutePath)))
+    if (needsLine(result, path)) result = append(result, `${patternOf(path)}\n`)
   return result
+}
+
+const patternOf = (path: string): string => `/${path.replace(/[\\*?[\] ]/g, '\\$&')}`
+
+/** @param path relative to the directory of the .gitignore that has this text. */
+function needsLine(text: string, path: string): boolean {
+  if (path === '' || /^\.\.(\/|$)/.test(path) || isAbsolute(path)) return false
+  const covers = (line: string): boolean => {
+    if (/^\*\.\w+$/.test(line)) return path.endsWith(line.slice(1))
+    return line.startsWith('/') && `${patternOf(path)}/`.startsWith(line.endsWith('/') ? line : `${line}/`)
+  }
+  return ![...linesOf(usualLines), ...linesOf(text)].some(covers)
+}
+
+/** Those of the absolute paths in the directory for which its .gitignore has no line. */
+export function notIgnored(directory: string, paths: readonly string[]): string[] {
+  const text = decodeText(readIfPresent(join(directory, ignoreFileName)) ?? new Uint8Array())
+  return paths.filter((path) => needsLine(text, relative(directory, path)))
 }
 
 /** Null if the directory's .gitignore covers everything. */
@@ -83,7 +105,10 @@ export function ignoreChange(directory: string, paths: readonly string[]): FileC
   return text === oldText ? null : { path, before, text, permissions: { mode: 0o644 } }
 }
 
-/** Keeps further files out of git, such as a password that the user has given as a file. */
+/**
+ * Keeps further files out of git, such as a password that the user has given as a file. Commands call this before they
+ * try that password, because its file stays in the directory if they fail.
+ */
 export function ignoreAlso(directory: string, paths: readonly (string | undefined)[]): void {
   const absolutePaths = paths.flatMap((path) => (path === undefined ? [] : [resolve(path)]))
   const change = isPreparedForGit(directory) ? ignoreChange(directory, absolutePaths) : null
@@ -98,7 +123,12 @@ const privateFlags = [
   'web.access.file',
   'objstore.config-file',
   'kubernetes.monitors.kubeconfig-file',
+  'status-page.bucket-file',
   'cluster.secret-file',
+  'cluster.password-file',
+  'cluster.nats-credentials',
+  'cluster.nats-password-file',
+  'cluster.nats-key',
   'config.fallback-path',
   'alertmanager.storage.path',
   'pushgateway.persistence.file',
@@ -109,6 +139,6 @@ export const dataPathOf = (flags: ServeFlags): string =>
 
 /** The absolute paths of a server's data, and of the files with secrets that its flags name. */
 export function privatePathsOf(flags: ServeFlags, workingDirectory: string): string[] {
-  const values = [dataPathOf(flags), ...privateFlags.map((name) => flags[name])]
+  const values = [dataPathOf(flags), ...privateFlags.flatMap((name) => flags[name])]
   return values.filter((value) => value !== '').map((value) => resolve(workingDirectory, value))
 }

@@ -19,7 +19,7 @@ function writtenSecretsIn(tree: YamlTree): Set<YamlScalar> {
   const isSecretText = ({ path, key, value }: ScalarPair): boolean => {
     // Whoever knows a topic of ntfy can read its notifications
     if (key.text === 'topic') return path.at(-1) === 'payload' && !value.text.includes('{{')
-    return key.text === 'proxy_url' && Boolean(URL.parse(value.text)?.username)
+    return key.text.endsWith('url') && Boolean(URL.parse(value.text)?.username)
   }
   const others = pairsIn(tree.root).flatMap((pair) => (isSecretText(pair) ? [pair.value] : []))
   return new Set(

@@ -6,7 +6,9 @@ import { parseServeFlags } from '../../config/serve-flags.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
-import { ignoreAlso, isPreparedForGit, privatePathsOf } from './ignore-file.ts'
+import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
+import { ignoreAlso, isPreparedForGit } from './ignore-file.ts'
+import { allPrivatePaths } from './private-files.ts'
 
 /** No failure prevents the start, because the directory may be read-only. */
 export function prepareWorkTree(argv: readonly string[], directory: string): void {
@@ -18,9 +20,9 @@ export function prepareWorkTree(argv: readonly string[], directory: string): voi
   for (const path of [targetDirectories.machines, targetDirectories.checks].map((name) => join(directory, name)))
     unlessUnusable(() => pathExists(path) || mkdirSync(path, { recursive: true }))
 
-  // The flags may name other places for the data, or for the secret of a hive, than `init` knew
+  // The user may have named other places for the data or for passwords than `init` knew
   try {
-    ignoreAlso(directory, privatePathsOf(parsed.flags, directory))
+    ignoreAlso(directory, allPrivatePaths(parsed.flags, nodeConfigFiles, directory))
   } catch (thrown) {
     console.error(`Warning: git may get secrets or data of this server: ${messageOf(thrown)}`)
   }

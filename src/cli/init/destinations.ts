@@ -76,8 +76,8 @@ export const destinationKinds = ['email', ...notificationServices.map(({ flag })
 
 export type DestinationOptions = Readonly<{
   /**
-   * If given, a secret is copied into the configuration instead of naming its file. That is for a systemd service,
-   * whose user might not be allowed to read the file.
+   * If given, a secret is copied into the configuration instead of naming its file. The server might not be
+   * allowed to read that file, and would miss it only at the first page. Older setups without a service name it.
    */
   readSecret?: ((path: string) => string) | undefined
   /** Whether the configuration already has a mail server. An address then needs none. */

@@ -114,10 +114,16 @@ function refuseOpenAlertmanager({ 'alertmanager.web.listenAddress': address, ...
 
 /** Unlike the other files, it may exist. It also covers the files with passwords that the flags name. */
 function ignoreFileFor(directory: string, flags: InitFlags): Readonly<{ shown: NewFile; write: () => void }> {
-  const given = [flags.passwordFile, ...secretFilesIn(flags)].flatMap((path) => (path === undefined ? [] : resolve(path)))
+  const given = [flags.passwordFile, ...secretFilesIn(flags)].flatMap((path) =>
+    path === undefined ? [] : resolve(path),
+  )
   const change = ignoreChange(resolve(directory), given)
   return {
-    shown: { path: join(directory, ignoreFileName), purpose: 'keeps secrets and data out of git', text: change?.text ?? '' },
+    shown: {
+      path: join(directory, ignoreFileName),
+      purpose: 'keeps secrets and data out of git',
+      text: change?.text ?? '',
+    },
     write: () => replaceFiles(change === null ? [] : [change]),
   }
 }
@@ -216,7 +222,7 @@ async function askForSetup(
 
   const readSecret = (path: string): string => decodeSecret(io.readFile(path))
   const proxy = proxyOf(flags, readSecret, process.env)
-  const options = { readSecret: isInstalled ? readSecret : undefined, proxy }
+  const options = { readSecret, proxy }
   const givenDestinations = destinationsOf(flags, options)
   const givenPassword = flags.passwordFile === undefined ? null : checkedPassword(readSecret(flags.passwordFile))
   const givenHeartbeatUrl = flags.heartbeat?.trim()

@@ -7,7 +7,13 @@ import { spellingHint } from '../../core/schema/problem.ts'
 import { isTeamName } from '../../server/targets/argument.ts'
 import { receiverNamed } from '../amtool/routes.ts'
 import { askUntilSent, printProblems, type TestOutcome } from '../init/destination-test.ts'
-import { destinationsOf, InvalidDestination, secretFilesIn, type Destination, type DestinationFlags } from '../init/destinations.ts'
+import {
+  destinationsOf,
+  InvalidDestination,
+  secretFilesIn,
+  type Destination,
+  type DestinationFlags,
+} from '../init/destinations.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { isOnThisMachine, passwordInClear } from '../init/mail-server.ts'
 import { decodeSecret } from '../init/password.ts'
@@ -41,6 +47,7 @@ const hintsMax = 3
 
 export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   const file = new ServerFile(flags.directory, io)
+  file.ignoreInGit(secretFilesIn(flags))
   const audience = audienceOf(flags, file, io)
   // The alerts without a team, such as those about the server itself, must reach somebody too
   const isFirstChannel = defaultChannelsOf(file.current).length === 0 && !dropsOnPurpose(file.current)
@@ -48,7 +55,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     audience.kind === 'team' && isFirstChannel ? [audience, { kind: 'default' }] : [audience]
   const readSecret = (path: string): string => decodeSecret(io.readFile(path))
   const options = {
-    readSecret: file.isService ? readSecret : undefined,
+    readSecret: file.isService || file.movesSecrets ? readSecret : undefined,
     proxy: proxyOf(flags, readSecret, process.env),
     hasMailServer: hasMailServer(file.current),
   }
@@ -80,7 +87,6 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
 
   const isChanged = draft.version.text !== file.current.text
   if (isChanged) file.save(draft.version.text)
-  file.ignoreInGit(secretFilesIn(flags))
   for (const { names, isNew, edits, place } of draft.additions) {
     const where = `the receiver ${place.receiver} in ${file.path}`
     if (isNew) io.print(oneLine(`Added ${names} to ${where}.`))

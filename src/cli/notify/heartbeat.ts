@@ -22,6 +22,7 @@ import { ServerFile, type Version } from './server-file.ts'
 
 export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   const file = new ServerFile(flags.directory, io)
+  file.ignoreInGit([flags['proxy.passwordFile']])
   const context = file.filesContext()
   // A separate Alertmanager has no rules
   const rule = existsSync(context.configFile) ? planHeartbeatRule(context) : null
@@ -35,7 +36,6 @@ export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Pr
   // The route comes first, because without it the alert would notify people
   if (edits.length > 0) {
     file.save(draft.text)
-    file.ignoreInGit([flags['proxy.passwordFile']])
     io.print(oneLine(`Set the URL of the heartbeat in the receiver ${receiver} in ${file.path}.`))
     for (const note of timingNotes(file.current, draft, alert)) io.print(oneLine(note))
     if (file.exposesSecrets) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)

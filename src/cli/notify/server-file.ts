@@ -75,6 +75,15 @@ export class ServerFile {
     return this.#installation.isService
   }
 
+  /** Whether new secrets get files of their own. */
+  get movesSecrets(): boolean {
+    return this.#callsTemplates || isPreparedForGit(dirname(this.path))
+  }
+
+  get #callsTemplates(): boolean {
+    return this.current.config.templates.some(isMessagesFile)
+  }
+
   /** The URL that links in notifications begin with. */
   get externalUrl(): string {
     const { flags } = this.#installation
@@ -122,11 +131,10 @@ export class ServerFile {
 
   save(text: string): void {
     configOrThrow(this.path, this.load(text))
-    const callsTemplates = this.current.config.templates.some(isMessagesFile)
-    const movesSecrets = callsTemplates || isPreparedForGit(dirname(this.path))
+    const { movesSecrets } = this
     // What the user has written stays as it is
     const ownSecrets = new Set(writtenSecrets(decodeText(this.#bytes)).map((secret) => secret.text))
-    this.#write(callsTemplates ? withCalls(text) : text, (secret) => movesSecrets && !ownSecrets.has(secret))
+    this.#write(this.#callsTemplates ? withCalls(text) : text, (secret) => movesSecrets && !ownSecrets.has(secret))
   }
 
   /** Moves all secrets and templates to files of their own. Returns the paths of the files that it has written. */

@@ -67,8 +67,8 @@ export async function addUser(name: string, flags: UserFlags & Readonly<{ role: 
     refuseLastAdmin(name, 'change', logins)
   const lacksAdmin = role !== 'admin' && !logins.hasAdminBesides(name)
 
-  const password = await setPassword(name, logins, flags, io)
   ignoreAlso(installation.directory, [flags.passwordFile])
+  const password = await setPassword(name, logins, flags, io)
   const anonymousAlerts = isUnfinished ? undefined : flags.anonymousAlerts
   const preparation = await prepareFor({ name, role, anonymousAlerts }, logins, installation, io)
   if (logins.hasAccessFile || logins.access.isEdited || role !== 'admin') logins.setRole(name, role)
@@ -145,8 +145,8 @@ export async function changePassword(name: string, flags: UserFlags, io: ToolIo)
   refuseUnknown(name, logins.users, verb)
   await refuseScraper(name, verb, installation, io)
 
-  const password = await setPassword(name, logins, flags, io)
   ignoreAlso(installation.directory, [flags.passwordFile])
+  const password = await setPassword(name, logins, flags, io)
   const record = recordUser(installation, { kind: 'password', name, ...password })
   const outcome = `Changed the password of ${name}. The old one no longer works.`
   await carryOut({ ...noPreparation, installation, logins, record }, outcome, { mayRestart: false }, io)

@@ -19,6 +19,7 @@ import { StoredPage } from '../../analysis/status-page/publishing/stored-page.ts
 import type { ChosenCheck, UsedDestination } from '../../analysis/status-page/records.ts'
 import { Services } from '../../analysis/status-page/services.ts'
 import { PageSettings } from '../../analysis/status-page/settings.ts'
+import { statusPageBucketFile } from '../../config/init-layout.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import { randomId } from '../../core/ports/random.ts'
@@ -33,7 +34,6 @@ import { PageListener } from './listener.ts'
 import { sourcesOf } from './sources.ts'
 
 const failureNotice = 'The status page cannot be published.'
-const defaultBucketFile = 'status-page-bucket.yml'
 /** How long a start waits for discovery, and how often it looks. */
 const discoveryMsMax = 30_000
 const discoveryPollMs = 100
@@ -53,7 +53,7 @@ export class StatusPage implements StatusPageBackend {
     const logger = deps.logger.child({ component: 'status page' })
     this.#deps = { ...deps, logger }
     this.#bucketFile = resolve(
-      settings.flags['status-page.bucket-file'] || `${dirname(settings.configFile)}/${defaultBucketFile}`,
+      settings.flags['status-page.bucket-file'] || `${dirname(settings.configFile)}/${statusPageBucketFile}`,
     )
 
     const sources = sourcesOf(deps)

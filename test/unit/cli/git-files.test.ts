@@ -36,6 +36,8 @@ receivers:
         payload: { topic: "hidden\\"4" }
     pagerduty_configs:
       - { routing_key: '\${env:KEY}', url: 'http://127.0.0.1:1/public' }
+    telegram_configs:
+      - { bot_token: hidden5, chat_id: 1, api_url: 'http://ann:hidden6@127.0.0.1:1' }
 `
 
 it.each([

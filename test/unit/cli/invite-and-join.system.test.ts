@@ -495,7 +495,7 @@ describe('a member that is prepared for git', { timeout }, () => {
       await second[verb](first)
 
       expect([second.read(secretFile), second.read('/etc/promhive/.git/config')]).toEqual(['hidden', null])
-      expect(second.read('/etc/promhive/.gitignore')).toContain('*.secret*')
+      expect(second.read('/etc/promhive/.gitignore')).toContain('*.secret\n')
       expect(second.read('/etc/alertmanager/.gitignore')).toMatch(/^\/token$/m)
     },
   )

@@ -5,6 +5,7 @@ import { dirname } from 'node:path'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
+import { namedPaths } from '../../../config/node/named-paths.ts'
 import { parseObjstoreConfig } from '../../../config/objstore/config.ts'
 import { shortWindowWarnings } from '../../../config/retention/window-warnings.ts'
 import type { Environment } from '../../../core/yaml/environment.ts'
@@ -17,6 +18,7 @@ import { memberFileOf } from '../../../storage/data-directory/member-file.ts'
 import type { Clone } from '../../git/clone.ts'
 import { exposedSecrets } from '../../git/exposed-secrets.ts'
 import { isPreparedForGit } from '../../git/ignore-file.ts'
+import { passwordFilesIn } from '../../git/private-files.ts'
 import { splitWords } from '../../init/systemd-words.ts'
 import { runningVariables, serviceEnvironment, type ServiceEnvironment } from '../../init/service-environment.ts'
 import { becomeServiceUser } from '../../init/service-user.ts'
@@ -140,7 +142,13 @@ async function checkFiles(
     report(file, [...warnings, ...advice], variables.secretNames)
   }
 
-  if (isStrict && isPreparedForGit(dirname(settings.configFile))) printWarnings(exposedSecrets(flags, source, '.'), io)
+  const mayBeInGit = isStrict && isPreparedForGit(dirname(settings.configFile))
+  if (mayBeInGit) printWarnings(exposedSecrets(flags, source, '.'), io)
+  // The server reads such a password only when it needs it. systemd and Docker provide those in /run at the start
+  const missingFiles = (mayBeInGit ? passwordFilesIn(namedPaths(flags, source, env, '.')) : []).filter(
+    (path) => !io.exists(path) && !lacks(path) && !path.startsWith('/run/'),
+  )
+  for (const path of missingFiles) io.printError(`FAILED: cannot find ${path}, which the configuration names`)
 
   const hasInvalidDashboards = isStrict && checkServerDashboards(settings, io) !== exitCodes.success
 
@@ -152,7 +160,8 @@ async function checkFiles(
   const exitCode = checkWebConfig(webFiles, io)
   if (exitCode !== exitCodes.success) return exitCode
   const accessExitCode = checkAccess(distinctPaths(flags['web.access.file']), io)
-  return targetProblems.length > 0 || hasInvalidDashboards ? exitCodes.failure : accessExitCode
+  const hasFailed = targetProblems.length > 0 || missingFiles.length > 0 || hasInvalidDashboards
+  return hasFailed ? exitCodes.failure : accessExitCode
 }
 
 /** In a reload, systemd gives this process the current variables, and the server's process id as $MAINPID. */
