@@ -3,6 +3,8 @@
 #
 # Some states are a fault only if they are new. Such a rule compares with the past to begin an alert, and then reads
 # ALERTS to continue it for as long as the state lasts.
+#
+# Targets share a machine if they have the same label `machine`, or else the same host. Rules put that into `host`.
 groups:
   - name: node
     rules:
@@ -21,12 +23,13 @@ groups:
             {{ $labels.mountpoint }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its inodes
           runbook: runbook-services#inodes-are-running-out
 
-      # The average leaves out a file system that is usually read-only, and was writable only for an update
+      # The average leaves out a file system that is usually read-only, and was writable only for an update. The
+      # type tells a disk from an image that is mounted in its place. The device may have another name after a reboot
       - alert: FileSystemReadOnly
         expr: |
           max without (device_error) (
             node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 1
-            and on (job, instance, mountpoint) (
+            and on (job, instance, mountpoint, fstype) (
               avg_over_time(node_filesystem_readonly{fstype!~"tmpfs|ramfs"}[3h]) < 0.5
               or last_over_time(ALERTS{alertname="FileSystemReadOnly"}[3h])
             )
@@ -71,13 +74,23 @@ groups:
           unless on (job, instance, name) (
             label_replace(
               label_replace(
-                node_systemd_unit_state{state="failed"} == 1,
+                label_replace(
+                  label_replace(
+                    node_systemd_unit_state{state="failed"} == 1, "host", "$1", "instance", "(.+?)(:[0-9]+)?"
+                  ),
+                  "host", "$1", "machine", "(.+)"
+                ),
                 "program", "$1", "name", "(?:prometheus-)?(postgres|mysql|[a-z]+).*"
               ),
               "program", "mysql", "program", "mariadb"
             )
-            and on (machine, program)
-              label_replace(ALERTS{alertname=~".+Down", machine!=""}, "program", "$1", "job", "(.+)")
+            and on (host, program) label_replace(
+              label_replace(
+                label_replace(ALERTS{alertname=~".+Down"}, "host", "$1", "instance", "(.+?)(:[0-9]+)?"),
+                "host", "$1", "machine", "(.+)"
+              ),
+              "program", "$1", "job", "(.+)"
+            )
           )
         for: 5m
         labels:
@@ -91,7 +104,16 @@ groups:
       - alert: ProcessKilledForMemory
         expr: |
           increase(node_vmstat_oom_kill[15m]) > 0
-          unless on (machine) ALERTS{alertname="ContainerKilledForMemory", machine!=""}
+          unless on (job, instance) (
+            label_replace(
+              label_replace(node_vmstat_oom_kill, "host", "$1", "instance", "(.+?)(:[0-9]+)?"),
+              "host", "$1", "machine", "(.+)"
+            )
+            and on (host) label_replace(
+              label_replace(ALERTS{alertname="ContainerKilledForMemory"}, "host", "$1", "instance", "(.+?)(:[0-9]+)?"),
+              "host", "$1", "machine", "(.+)"
+            )
+          )
         for: 2m
         labels:
           severity: warning

@@ -34,6 +34,14 @@ tests:
             exp_annotations: { summary: /data on a has turned read-only }
       - { eval_time: 43m, alertname: FileSystemReadOnly }
 
+  - name: an image is mounted in the place of a disk
+    interval: 1m
+    input_series:
+      - { series: 'node_filesystem_readonly{instance="a", mountpoint="/mnt", fstype="ext4"}', values: 0x9 stale }
+      - { series: 'node_filesystem_readonly{instance="a", mountpoint="/mnt", fstype="iso9660"}', values: _x10 1x5 }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: FileSystemReadOnly }
+
   - name: an array and a pool lose a disk; an inactive array requires none
     interval: 1m
     input_series:
@@ -93,6 +101,29 @@ tests:
           - exp_labels: { machine: a, instance: a, severity: warning }
             exp_annotations: { summary: The kernel of a has killed a process for lack of memory }
       - { eval_time: 20m, alertname: ProcessKilledForMemory }
+
+  - name: without the label machine, the host tells which faults have paged already
+    interval: 1m
+    input_series:
+      - { series: 'node_systemd_units{instance="a:9100", state="failed"}', values: 1x12 }
+      - { series: 'node_systemd_units{instance="b:9100", state="failed"}', values: 1x12 }
+      - { series: 'node_systemd_unit_state{instance="a:9100", name="nginx.service", state="failed"}', values: 0x4 1x8 }
+      - { series: 'node_systemd_unit_state{instance="b:9100", name="nginx.service", state="failed"}', values: 0x4 1x8 }
+      - { series: 'node_vmstat_oom_kill{instance="a:9100"}', values: 3x4 4x8 }
+      - { series: 'node_vmstat_oom_kill{instance="b:9100"}', values: 3x4 4x8 }
+      - { series: 'ALERTS{alertname="NginxDown", instance="a:9113", job="nginx"}', values: _x5 1x7 }
+      - { series: 'ALERTS{alertname="ContainerKilledForMemory", instance="10.0.0.1:8080", machine="a"}', values: 1x12 }
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: SystemdUnitFailed
+        exp_alerts:
+          - exp_labels: { instance: 'b:9100', name: nginx.service, severity: warning }
+            exp_annotations: { summary: 'nginx.service on b:9100 has failed' }
+      - eval_time: 12m
+        alertname: ProcessKilledForMemory
+        exp_alerts:
+          - exp_labels: { instance: 'b:9100', severity: warning }
+            exp_annotations: { summary: 'The kernel of b:9100 has killed a process for lack of memory' }
 
   - name: a clock loses its synchronization; one never had any; one lacks it briefly after a reboot
     interval: 1m
