@@ -2,7 +2,7 @@
 import { LayoutDashboard } from 'lucide'
 import type { DashboardList } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { dayMs } from '../../../core/base/time/units.ts'
-import { matchersText } from '../alerts/matchers.ts'
+import { equalMatchers, matchersText, type Matcher } from '../alerts/matchers.ts'
 import { LinkButton } from '../design/button.tsx'
 import { loadMachineMatcher } from '../pages/silences/machine-matchers.ts'
 import { callApi, formOf } from '../server/api.ts'
@@ -41,14 +41,16 @@ async function loadLinks(instance: string, filters: readonly string[], signal: A
   const dashboards = list.dashboards.filter(({ serviceMetric }) => serviceMetric !== undefined)
   if (dashboards.length === 0) return []
 
-  const onMachine = [matchersText([await loadMachineMatcher(instance, signal)]), matchersOf(filters)].filter(Boolean)
-  const { data: series } = await callApi<readonly LabelSet[]>(
-    'api/v1/series',
-    {
-      'match[]': dashboards.map(({ serviceMetric }) => `${serviceMetric}{${onMachine.join(', ')}}`),
-      // A service that is down must keep its link
-      start: String((nowMs() - dayMs) / 1000),
-    },
+  const selector = (metric: string, matcher: Matcher): string =>
+    `${metric}{${[matchersText([matcher]), matchersOf(filters)].filter(Boolean).join(', ')}}`
+
+  // A service on another address belongs to the machine by its label
+  const own = await loadSeries([selector('up', equalMatchers({ instance })[0]!)], signal)
+  const byLabel = own.flatMap(({ machine }) => (machine === undefined ? [] : equalMatchers({ machine })))
+  const onMachine = [await loadMachineMatcher(instance, signal), ...byLabel]
+
+  const series = await loadSeries(
+    dashboards.flatMap(({ serviceMetric }) => onMachine.map((matcher) => selector(serviceMetric!, matcher))),
     signal,
   )
   return dashboards.flatMap(({ uid, title, serviceMetric }) => {
@@ -57,4 +59,11 @@ async function loadLinks(instance: string, filters: readonly string[], signal: A
     )
     return Array.from(new Set(instances), (one) => ({ uid, title, instance: one }))
   })
+}
+
+async function loadSeries(selectors: readonly string[], signal: AbortSignal): Promise<readonly LabelSet[]> {
+  // A service that is down must keep its link
+  const start = String((nowMs() - dayMs) / 1000)
+  const { data } = await callApi<readonly LabelSet[]>('api/v1/series', { 'match[]': selectors, start }, signal)
+  return data
 }
