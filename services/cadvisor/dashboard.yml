@@ -30,7 +30,7 @@ rows:
             container_start_time_seconds{instance="$instance", container_label_restartcount!=""}[$__range])
             > time() - $__range_s))
             or 0 * count(cadvisor_version_info{instance="$instance"})
-      - title: Killed for memory
+      - title: Memory kills
         description: Containers in which a process was killed within this time range.
         kind: stat
         thresholds: { orange: 1, red: 1 }
@@ -52,7 +52,6 @@ rows:
         description: The age of the youngest container.
         kind: stat
         unit: s
-        noDataText: no containers
         queries:
           age: time() - max(container_start_time_seconds{instance="$instance", name!=""})
   - title: What has changed

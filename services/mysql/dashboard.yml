@@ -6,7 +6,6 @@ rows:
         kind: stat
         valueTexts: { '0': down, '1': up }
         steps: [{ color: red, value: null }, { color: green, value: 1 }]
-        noDataText: unknown
         queries:
           status: min(mysql_up{instance="$instance"})
       - title: Connections used
@@ -65,9 +64,10 @@ rows:
         queries:
           '{{command}}': |
             rate(
-              mysql_global_status_commands_total{instance="$instance", command=~"select|insert|update|delete"}
+              mysql_global_status_commands_total{instance="$instance", command=~"insert|update|delete"}
               [$__rate_interval]
             )
+          select: rate(mysql_global_status_commands_total{instance="$instance", command="select"}[$__rate_interval])
       - title: Problems
         description: A statement is slow if it takes longer than long_query_time.
         unit: ops

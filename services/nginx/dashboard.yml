@@ -6,7 +6,6 @@ rows:
         kind: stat
         valueTexts: { '0': down, '1': up }
         steps: [{ color: red, value: null }, { color: green, value: 1 }]
-        noDataText: unknown
         queries:
           up: nginx_up{instance="$instance"}
       - title: Dropped

@@ -6,7 +6,6 @@ rows:
         kind: stat
         valueTexts: { '0': down, '1': up, '2': replica }
         steps: [{ color: red, value: null }, { color: green, value: 1 }]
-        noDataText: unknown
         queries:
           status: 2 * (max(pg_settings_in_hot_standby{instance="$instance"}) == 1) or min(pg_up{instance="$instance"})
       - title: Connections used
@@ -19,8 +18,8 @@ rows:
               pg_settings_max_connections{instance="$instance"}
               - pg_settings_superuser_reserved_connections{instance="$instance"}
             )
-      - title: Oldest transaction
-        description: An open transaction keeps its locks, and keeps vacuum from removing dead rows.
+      - title: Transaction age
+        description: The oldest open transaction. It keeps its locks, and keeps vacuum from removing dead rows.
         kind: stat
         unit: s
         thresholds: { orange: 600, red: 3600 }

@@ -6,11 +6,10 @@ rows:
         kind: stat
         valueTexts: { '0': down, '1': up }
         steps: [{ color: red, value: null }, { color: green, value: 1 }]
-        noDataText: unknown
         queries:
           status: min(redis_up{instance="$instance"})
-      - title: Memory limit used
-        description: A cache that evicts keys is meant to be full.
+      - title: Memory limit
+        description: The share in use. A cache that evicts keys is meant to be full.
         kind: stat
         unit: percentunit
         valueTexts: { '-1': no limit }
@@ -22,7 +21,6 @@ rows:
         kind: stat
         unit: percentunit
         thresholds: { orange: 0.8, red: 0.9 }
-        noDataText: unknown
         queries:
           used: |
             redis_connected_clients{instance="$instance"}
@@ -50,7 +48,6 @@ rows:
     panels:
       - title: Commands
         unit: ops
-        colors: { processed: green }
         queries:
           processed: rate(redis_commands_processed_total{instance="$instance"}[$__rate_interval])
           'error {{err}}': rate(redis_errors_total{instance="$instance"}[$__rate_interval]) > 0

@@ -9,7 +9,8 @@ type Service = Readonly<{ name: string; title: string; metric: string }>
 /** A row of six numbers and two rows of three graphs fill the screen of a laptop. */
 function withDefaults(panel: Panel): Panel {
   const isNumber = panel.kind === 'stat' || panel.kind === 'gauge'
-  if (isNumber) return { width: 4, height: 3, ...panel }
+  // While the service is down, the usual explanation of an empty result would not fit into these small panels
+  if (isNumber) return { width: 4, height: 3, noDataText: 'unknown', ...panel }
   return { width: 8, height: 7, ...(panel.belowZeroPattern === undefined && { min: 0 }), ...panel }
 }
 
