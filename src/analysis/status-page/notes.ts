@@ -50,11 +50,12 @@ export class Notes {
 
     const ended = notes.filter((note) => !isOpen(note)).sort((a, b) => b.endedMs! - a.endedMs!)
     const keptIds = new Set([...open, ...ended].slice(0, notesMax - 1).map(({ id }) => id))
-    this.#removeAll(({ noteId }) => !keptIds.has(noteId) && this.#records.get(noteId) !== undefined)
+    const removals = this.#removalsOf(({ noteId }) => !keptIds.has(noteId) && this.#records.get(noteId) !== undefined)
 
     const id = this.#newId()
     const atMs = Math.floor(this.#deps.nowMs())
-    this.#records.save({ id, noteId: id, atMs, text, services, endsNote: false, isRemoved: false })
+    // In one step, because a full disk would end the first of two
+    this.#records.saveAll([...removals, { id, noteId: id, atMs, text, services, endsNote: false, isRemoved: false }])
   }
 
   /** @param id '' for the only open note. */
@@ -75,7 +76,7 @@ export class Notes {
   /** Removes a note with all its texts, as if it had never been posted. */
   remove(id: string): void {
     const note = id === '' ? this.#openNote(id) : this.#require(id)
-    this.#removeAll(({ noteId }) => noteId === note.id)
+    this.#records.saveAll(this.#removalsOf(({ noteId }) => noteId === note.id))
   }
 
   #append(note: StatusNote, content: Pick<UpdateRecord, 'text' | 'endsNote'>): void {
@@ -84,9 +85,9 @@ export class Notes {
     this.#records.save({ ...content, id: this.#newId(), noteId: note.id, atMs, services: [], isRemoved: false })
   }
 
-  #removeAll(isRemoved: (update: UpdateRecord) => boolean): void {
+  #removalsOf(isRemoved: (update: UpdateRecord) => boolean): UpdateRecord[] {
     const removed = this.#records.present().filter(isRemoved)
-    this.#records.saveAll(removed.map((update) => ({ ...update, text: '', services: [], isRemoved: true })))
+    return removed.map((update) => ({ ...update, text: '', services: [], isRemoved: true }))
   }
 
   #newId(): string {

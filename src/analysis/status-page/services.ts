@@ -11,6 +11,11 @@ type Dependencies = Readonly<{ nowMs: () => number; targets: () => TargetLookup 
 const { servicesMax, checksPerServiceMax } = statusPageLimits
 const idLengthMax = 40
 
+function withOnly(service: ServiceRecord, checks: readonly ChosenCheck[]): ServiceRecord {
+  const isRemoved = checks.length === 0
+  return { ...service, checks, isRemoved, name: isRemoved ? '' : service.name }
+}
+
 export class Services {
   readonly #records: StatusPageRecords['services']
   readonly #deps: Dependencies
@@ -57,7 +62,7 @@ export class Services {
   remove(given: string): void {
     const service = this.#find(given)
     if (service === undefined) this.removeCheck(given, '', this.list())
-    else this.#keepOnly(service, [])
+    else this.#records.save(withOnly(service, []))
   }
 
   /**
@@ -72,15 +77,8 @@ export class Services {
     }
     const affected = services.filter(({ checks }) => checks.some(isGiven))
     if (affected.length === 0) throw this.#unknown(`service or check ${quote(given)}`)
-    for (const service of affected) {
-      const others = service.checks.filter((check) => !isGiven(check))
-      this.#keepOnly(service, others)
-    }
-  }
-
-  #keepOnly(service: ServiceRecord, checks: readonly ChosenCheck[]): void {
-    const isRemoved = checks.length === 0
-    this.#records.save({ ...service, checks, isRemoved, name: isRemoved ? '' : service.name })
+    const othersOf = ({ checks }: ServiceRecord): ChosenCheck[] => checks.filter((check) => !isGiven(check))
+    this.#records.saveAll(affected.map((service) => withOnly(service, othersOf(service))))
   }
 
   #presentName(check: ChosenCheck): CheckName {

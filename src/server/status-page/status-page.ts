@@ -9,7 +9,7 @@ import type {
 import { findCheck, nameOf, targetOf } from '../../analysis/status-page/chosen-checks.ts'
 import { pageHtml } from '../../analysis/status-page/files/page.ts'
 import { Histories } from '../../analysis/status-page/histories.ts'
-import { readListenAddress, refusal } from '../../analysis/status-page/input.ts'
+import { readListenAddress } from '../../analysis/status-page/input.ts'
 import { Notes } from '../../analysis/status-page/notes.ts'
 import { Observer, type Choices } from '../../analysis/status-page/observer.ts'
 import type { Destination } from '../../analysis/status-page/publishing/destination.ts'
@@ -21,6 +21,7 @@ import { Services } from '../../analysis/status-page/services.ts'
 import { PageSettings } from '../../analysis/status-page/settings.ts'
 import { statusPageBucketFile } from '../../config/init-layout.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { errnoOf } from '../../core/base/file-errors.ts'
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import { randomId } from '../../core/ports/random.ts'
 import type {
@@ -139,11 +140,7 @@ export class StatusPage implements StatusPageBackend {
         ...(directory !== undefined && { directory: directory && readDirectory(directory) }),
         ...(bucket !== undefined && { bucket }),
       }
-      try {
-        await this.#publisher.tryAndSave(changes, () => settings.setDestinations(changes))
-      } catch (thrown) {
-        throw refusal(messageOf(thrown))
-      }
+      await this.#publisher.tryAndSave(changes, () => settings.setDestinations(changes))
     })
   }
 
@@ -190,6 +187,10 @@ export class StatusPage implements StatusPageBackend {
       throw new PromhiveError('UNAVAILABLE', 'this node is not a member of its hive: use another node')
     try {
       await edit(this.#choices)
+    } catch (thrown) {
+      if (errnoOf(thrown) === '') throw thrown
+      const message = `the change applies, but a restart loses it until the server can save it: ${messageOf(thrown)}`
+      throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
     } finally {
       await this.refresh()
     }

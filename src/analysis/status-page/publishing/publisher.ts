@@ -7,6 +7,7 @@ import type { Logger } from '../../../core/base/logger.ts'
 import { Serial } from '../../../core/base/serial.ts'
 import { within, type Clock, type Timer } from '../../../core/ports/clock.ts'
 import { pageFiles } from '../files/page-files.ts'
+import { refusal } from '../input.ts'
 import { withoutStates, type PublicStatus } from '../public-status.ts'
 import type { Destinations, NodeRecord, StatusPageRecords, UsedDestination } from '../records.ts'
 import type { OpenDestination } from './destination.ts'
@@ -100,7 +101,7 @@ export class Publisher {
         // The new address may have the port of the old one. If it is refused, the next round listens there again
         for (const old of this.#outlets.values())
           if (old.kind === 'listen' && outlet.kind === 'listen' && old !== outlet) await old.close()
-        await outlet.claim()
+        await outlet.claim().catch((thrown: unknown) => Promise.reject(refusal(messageOf(thrown))))
         outlets.push(outlet)
       }
       save()

@@ -33,6 +33,7 @@ function newNode(seed = 1) {
   const deps = { nowMs: () => clock.nowMs(), newId: () => randomId(random), targets: () => lookupOf(targetNamed('a')) }
   return {
     clock,
+    disk,
     records,
     open,
     notes: new Notes(records.updates, deps),
@@ -131,3 +132,12 @@ it.each([
   [() => readListenAddress('http://localhost:8080/'), 'give a port such as :8080'],
   [() => readListenAddress(':0'), 'give a port such as :8080'],
 ])('refusal %#: $1', (change, message) => expect(() => change(newNode())).toThrow(message))
+
+it('each change applies in full while the disk refuses it', () => {
+  const { disk, notes, services } = newNode()
+  for (const name of ['Shop', 'API']) services.add(name, [check('a')])
+  disk.rename = () => expect.unreachable('full')
+  for (const text of ['One', 'Two']) expect(() => notes.post(text, [])).toThrow('full')
+  expect(() => services.remove('a')).toThrow('full')
+  expect([notes.list().length, services.list().length]).toEqual([2, 0])
+})
