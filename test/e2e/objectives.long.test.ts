@@ -147,7 +147,7 @@ describe.skipIf(missing)(`objectives ${missing}`, { timeout: 300_000 }, () => {
     await page.getByLabel('Requests that must succeed').fill('99,5 %')
     await press('Save')
     await row.getByText('objective 99.5 %').waitFor()
-    await eventually(() => page.reload().then(() => row.textContent())).toMatch(/team shop.*9(1.9|2) % left/)
+    await eventually(() => page.reload().then(() => row.textContent())).toMatch(/team shop.*99.9 % left/)
     await look('objectives')
 
     await press('Edit checkout')

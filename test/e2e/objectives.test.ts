@@ -57,14 +57,14 @@ describe.each(shapes)('%s', { timeout: 180_000 }, (_, count) => {
       }
     }
     const period = `since=${startMs / 1000}&until=${startMs / 1000 + 20 * 60}`
-    // 1 of 4,000 has failed, which is a quarter of the budget
+    // 1 of 4,000 has failed. At this traffic, that is less than 0.1 % of the budget of 30 days
     expect(await listed('bank', period)).toMatchObject([
       {
         name: 'search',
         team: 'new',
         percent: 99.9,
         successPercent: 99.975,
-        remainingBudget: 0.75,
+        remainingBudget: 0.999,
         isMet: true,
         isRemoved: true,
       },
@@ -91,7 +91,14 @@ describe.each(shapes)('%s', { timeout: 180_000 }, (_, count) => {
       sharesGroup: false,
     }
     await eventually(() => listed('shop')).toMatchObject([
-      { name: 'checkout', successPercent: 95, remainingBudget: -49, isMet: false, isRemoved: false, source },
+      {
+        name: 'checkout',
+        successPercent: 95,
+        remainingBudget: expect.closeTo(0.995, 2),
+        isMet: false,
+        isRemoved: false,
+        source,
+      },
     ])
     await eventually(() => listed('bank')).toMatchObject([
       { successPercent: 100, remainingBudget: 1 },

@@ -144,13 +144,14 @@ export function successPercent({ good, bad }: Amounts): number | null {
 
 /**
  * The share of the error budget that is left, rounded down to a tenth of a percent. It is 1 only without any failure,
- * negative exactly if the objective is missed, and null if both amounts are 0.
- * A check's unknown time and maintenance are in neither, so they neither spend the budget nor add to it.
+ * and null if both amounts are 0.
+ * @param knownShare the share of the objective's window that the amounts are from. The budget is that of the whole
+ * window, or one failure would overspend a young objective many times.
  */
-export function remainingBudget(percent: number, { good, bad }: Amounts): number | null {
+export function remainingBudget(percent: number, { good, bad }: Amounts, knownShare: number): number | null {
   if (good + bad === 0) return null
-  const spentPerMille = withoutNoise((1000 * bad) / ((good + bad) * budgetOfPercent(percent)))
-  return (1000 - Math.ceil(spentPerMille)) / 1000
+  const budget = ((good + bad) / knownShare) * budgetOfPercent(percent)
+  return (1000 - Math.ceil(withoutNoise((1000 * bad) / budget))) / 1000
 }
 
 /** `62.5 % left`, `overspent by 40 %` or `no data`, for a result of `remainingBudget`. */

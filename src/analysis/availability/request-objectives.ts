@@ -53,6 +53,7 @@ export async function listRequestObjectives(
 
   const inPeriod = await reader.requests(periodMs)
   const inWindow = await reader.requests(objectiveWindowMs)
+  const recordedShares = await reader.recordedShares(objectiveWindowMs)
   const objectives = Array.from(new Set([...running.keys(), ...recorded.keys()]), (key): RequestObjective => {
     const now = running.get(key)
     const then = recorded.get(key)
@@ -66,7 +67,7 @@ export async function listRequestObjectives(
       percent,
       successPercent: figure,
       isMet: figure === null ? null : figure >= percent,
-      remainingBudget: remainingBudget(percent, inWindow.get(key) ?? noRequests),
+      remainingBudget: remainingBudget(percent, inWindow.get(key) ?? noRequests, recordedShares.get(key) ?? 1),
       dataStartMs: then === undefined ? null : dataStartOf(then, period),
       isRemoved: now === undefined,
       source: now?.source ?? null,
@@ -115,15 +116,16 @@ class ObjectiveReader {
     return recorded
   }
 
+  /** By key, the share of the range in which an objective's rules have run, with or without requests. */
+  async recordedShares(rangeMs: number): Promise<Map<string, number>> {
+    const steps = await this.#sums(`count_over_time(${inSteps(objectiveMetrics.ofRequests, rangeMs)})`)
+    return new Map(Array.from(steps, ([key, count]) => [key, Math.min(1, (count * stepMsFor(rangeMs)) / rangeMs)]))
+  }
+
   /** By key. The amounts are sums of rates, so only their ratio means something. */
   async requests(rangeMs: number): Promise<Map<string, Requests>> {
-    const sumsOf = async (metric: string): Promise<Map<string, number>> => {
-      // One rate that is not a number would spoil the sum of a month
-      const series = await this.#read(`sum_over_time(${inSteps(`(${metric} >= 0 < Inf)`, rangeMs)})`)
-      const sums = new Map<string, number>()
-      for (const { key, value } of series) sums.set(key, (sums.get(key) ?? 0) + value)
-      return sums
-    }
+    // One rate that is not a number would spoil the sum of a month
+    const sumsOf = (metric: string) => this.#sums(`sum_over_time(${inSteps(`(${metric} >= 0 < Inf)`, rangeMs)})`)
     const failed = await sumsOf(objectiveMetrics.failedRate)
     const totals = await sumsOf(objectiveMetrics.totalRate)
     return new Map(
@@ -132,6 +134,12 @@ class ObjectiveReader {
         return [key, { good: total - bad, bad }]
       }),
     )
+  }
+
+  async #sums(expr: string): Promise<Map<string, number>> {
+    const sums = new Map<string, number>()
+    for (const { key, value } of await this.#read(expr)) sums.set(key, (sums.get(key) ?? 0) + value)
+    return sums
   }
 
   async #read(expr: string): Promise<Readonly<{ key: string; labels: Labels; value: number }>[]> {

@@ -47,10 +47,11 @@ export async function readObjectives(source: ReportSource, endMs: number, nowMs:
 
 export function objectiveOf(percent: number, inPeriod: Durations, inWindow: Durations): TargetObjective {
   const figure = availabilityPercent(inPeriod)
+  const { upMs, downMs } = inWindow
   return {
     percent,
     windowMs: objectiveWindowMs,
     isMet: figure === null ? null : figure >= percent,
-    remainingBudget: remainingBudget(percent, { good: inWindow.upMs, bad: inWindow.downMs }),
+    remainingBudget: remainingBudget(percent, { good: upMs, bad: downMs }, (upMs + downMs) / objectiveWindowMs),
   }
 }

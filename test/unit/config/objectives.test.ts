@@ -40,7 +40,12 @@ it.each([
   [99, 97, 3, 'overspent by 200 %'],
   [99.9, 0, 0, 'no data'],
 ])('the budget for %d %% with %d good and %d bad is %s', (percent, good, bad, text) => {
-  expect(printBudget(remainingBudget(percent, { good, bad }))).toBe(text)
+  expect(printBudget(remainingBudget(percent, { good, bad }, 1))).toBe(text)
+})
+
+it('gives a young objective the budget of all 30 days', () => {
+  // 21.6 of 43.2 minutes, on the first day
+  expect(printBudget(remainingBudget(99.9, { good: 1440 - 21.6, bad: 21.6 }, 1 / 30))).toBe('50 % left')
 })
 
 describe('an objective in a rule file', () => {

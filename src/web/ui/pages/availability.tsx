@@ -85,7 +85,7 @@ export default function AvailabilityPage() {
         />
       </div>
       {report && <HistoryNotices report={report} />}
-      <Totals targets={shown} />
+      <Totals targets={shown} objectives={objectives.shown} />
       {isReliable(loaded) && shown.length + objectives.shown.length === 0 && (
         <NoTargets isFiltered={team !== null || targets.length > 0} />
       )}

@@ -159,7 +159,8 @@ it('takes the budget from the 30 days before the end of the period', async () =>
     [configured({ instance: 'a' }, { objectivePercent: 99.9 })],
   )
   const { report } = await reports.report({ period: { days: 1 } }, caller)
-  expect(report.targets[0].objective).toMatchObject({ percent: 99.9, isMet: true, remainingBudget: 0.6 })
+  // 4 of 43.2 minutes, although the target is only a week old
+  expect(report.targets[0].objective).toMatchObject({ percent: 99.9, isMet: true, remainingBudget: 0.907 })
 })
 
 it('counts the runs of a cron job', async () => {

@@ -1,5 +1,6 @@
 // What stands above the rows of the report: where its data begins, and the numbers that sum it up.
 import type { AvailabilityReport, TargetAvailability } from '../../../../../protocols/http/availability/reports.ts'
+import type { RequestObjective } from '../../../../../protocols/http/availability/objectives.ts'
 import { minuteText, shortName } from '../../availability/texts.ts'
 import { Notice } from '../../design/notice.tsx'
 import { lengthText } from '../../incidents/incident-text.ts'
@@ -27,16 +28,27 @@ export const HistoryNotices = ({ report: { period, dataStartMs, historyCommand }
 const longestMs = ({ longestOutage }: TargetAvailability): number =>
   longestOutage === null ? 0 : longestOutage.endMs - longestOutage.startMs
 
+type TotalsProps = Readonly<{ targets: readonly TargetAvailability[]; objectives: readonly RequestObjective[] }>
+
 /** Leaves out cron jobs: one failed run of a daily job would count as an outage of a day. */
-export function Totals({ targets: all }: Readonly<{ targets: readonly TargetAvailability[] }>) {
+export function Totals({ targets: all, objectives }: TotalsProps) {
   const targets = all.filter(({ runs }) => runs === null)
   // A target without data is not known to be free of downtime
   const known = targets.filter(({ dataStartMs }) => dataStartMs !== null)
-  if (known.length === 0) return null
+  const verdicts = [...targets.flatMap(({ objective }) => objective ?? []), ...objectives].flatMap(
+    ({ isMet }) => isMet ?? [],
+  )
+  const objectivesMet = verdicts.length > 0 && (
+    <KeyFigure
+      name="Objectives met"
+      value={countText(verdicts.filter(Boolean).length)}
+      suffix={`of ${countText(verdicts.length)}`}
+    />
+  )
+  if (known.length === 0) return objectivesMet && <KeyFigures>{objectivesMet}</KeyFigures>
 
   const withoutOutages = known.filter(({ outageCount }) => outageCount === 0)
   const [worst] = known.toSorted((a, b) => longestMs(b) - longestMs(a)) as [TargetAvailability]
-  const verdicts = targets.flatMap(({ objective }) => objective?.isMet ?? [])
   return (
     <KeyFigures>
       <KeyFigure
@@ -50,13 +62,7 @@ export function Totals({ targets: all }: Readonly<{ targets: readonly TargetAvai
       <KeyFigure name="Longest outage" value={longestMs(worst) > 0 ? lengthText(longestMs(worst)) : '–'}>
         {longestMs(worst) > 0 && shortName(worst)}
       </KeyFigure>
-      {verdicts.length > 0 && (
-        <KeyFigure
-          name="Objectives met"
-          value={countText(verdicts.filter(Boolean).length)}
-          suffix={`of ${countText(verdicts.length)}`}
-        />
-      )}
+      {objectivesMet}
     </KeyFigures>
   )
 }
