@@ -8,10 +8,11 @@
 //   may fire   ..  .......                  .....  .....   ......   not while it is unknown whether one will
 //
 // Inhibition in the Alertmanager would be simpler. But it ends with the outage, whose failures stay in the windows.
+import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { objectiveMetrics } from '../../../protocols/http/availability/objectives.ts'
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { dayMs, minuteMs } from '../../core/base/time/units.ts'
-import { machineLabel } from '../../core/model/targets/setting-labels.ts'
+import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { infoLabels, severityTemplate } from '../../core/model/targets/target-series.ts'
 import {
   burnKeepsFiringMs,
@@ -40,6 +41,30 @@ const lagMs = 2 * minuteMs
 /** The longest `--down-after` of a target. */
 const pendingMsMax = dayMs
 
+/** What a check's former name has besides the labels of the check. */
+const formerLabels = 'change, former_job, former_instance'
+
+/** When the outage alerts began that are active in a step of a subquery, or soon after it. */
+const outageStarts = (stepMs: number): string =>
+  `min_over_time(ALERTS_FOR_STATE{${outageAlerts}}[${range(lagMs + stepMs)}] offset -${range(lagMs)})`
+
+/**
+ * Leaves out the checks that have one of these alerts from before a change of their name or team. Such an alert keeps
+ * its labels, which the check's series no longer have.
+ * @param starts a query for the times at which the alerts began.
+ */
+function unlessUnderFormerName(starts: string, stepMs: number): string {
+  const asFormer = (expr: string, label: string): string =>
+    `label_replace(${expr}, "former_${label}", "$1", "${label}", "(.*)")`
+  const changed = `job, instance, ${machineLabel}, ${teamLabel}`
+  const earliest = `min without (${changed}, ${alertLabels}) (${asFormer(asFormer(starts, 'job'), 'instance')})`
+  // A later alert is that of another target, which has taken the name
+  const changedSince =
+    `last_over_time(${checkMetrics.formerName}[${range(stepMs)}]) + ${lagMs / 1000}\n` +
+    `>= ignoring (${changed}, change) group_left () ${earliest}`
+  return `unless ignoring (${formerLabels}) ${bracketed(changedSince)}`
+}
+
 /**
  * The outage alerts that are active in a step of a subquery, and have paged or belong to an outage that has. Offsets
  * are negative, because that is only known later. The value of ALERTS_FOR_STATE is the time when its alert began.
@@ -56,8 +81,7 @@ function pagedOutages(windowMs: number, stepMs: number): string {
   // that has begun at the same time or later, if its other labels, such as the team and the tenant, are the same
   const nameLabels = `job, instance, ${machineLabel}, ${alertLabels}`
   const latestStart = `max without (${nameLabels}) ${bracketed(`${willFire} <= time() + ${lagMs / 1000}`)}`
-  const start = `min_over_time(ALERTS_FOR_STATE{${outageAlerts}}[${range(lagMs + stepMs)}] offset -${range(lagMs)})`
-  return `${start} - ${lagMs / 1000}\n<= ignoring (${nameLabels}) group_left () ${latestStart}`
+  return `${outageStarts(stepMs)} - ${lagMs / 1000}\n<= ignoring (${nameLabels}) group_left () ${latestStart}`
 }
 
 /** Divides by the whole window, so the time before the objective was set, or without checks, spends nothing. */
@@ -66,7 +90,9 @@ const asBurnRate = (seconds: string, windowMs: number): string => `${seconds} / 
 function unpagedBurnRate(windowMs: number, stepMs: number): string {
   const step = range(stepMs)
   const paged = bracketed(pagedOutages(windowMs, stepMs))
-  const unpaged = `sum_over_time(${downtime}[${step}]) unless ignoring (${alertLabels}) ${paged}`
+  const unpaged =
+    `sum_over_time(${downtime}[${step}]) unless ignoring (${alertLabels}) ${paged}\n` +
+    unlessUnderFormerName(outageStarts(stepMs), stepMs)
   return asBurnRate(`sum_over_time(${bracketed(unpaged)}[${range(windowMs)}:${step}])`, windowMs)
 }
 
@@ -113,6 +139,9 @@ export function budgetRules({ downAfterMs }: RuleSettings): BuiltInRule[] {
   // One reboot must not wake anybody once it is over. It has two changes
   const hasFailedAgain = `changes(${successMetric}[${range(fastBurns.at(-1)!.longMs)}]) > 2`
   const hasPaged = recentFastBurns(`alertname="${fastBurnAlert}"`)
+  const pageStarts =
+    `min_over_time(ALERTS_FOR_STATE{alertname="${fastBurnAlert}"}[${range(slowBurn.shortMs)}]) ` +
+    `and ignoring (alertstate) ${hasPaged}`
 
   return [
     {
@@ -126,7 +155,9 @@ export function budgetRules({ downAfterMs }: RuleSettings): BuiltInRule[] {
       ...burnRule({
         pairs: [slowBurn],
         stepMs: minuteMs,
-        mayFire: `(${isUp} or ${staysDown})\nunless ignoring (${alertLabels}) ${hasPaged}`,
+        mayFire:
+          `(${isUp} or ${staysDown})\nunless ignoring (${alertLabels}) ${hasPaged}\n` +
+          unlessUnderFormerName(pageStarts, slowBurn.shortMs),
       }),
       severity: 'warning',
       summary: `{{ $labels.instance }} spends ${burnText}`,
