@@ -37,7 +37,7 @@ export async function printReport(targets: readonly string[], flags: ReportFlags
   // Objectives for requests belong to no target
   const { objectives } =
     targets.length > 0 ? { objectives: [] } : await request<ObjectiveList>(objectivesPath, [], flags, io)
-  const notes = notesOf(report, flags.team ?? [])
+  const notes = notesOf(report, objectives, flags.team ?? [])
   if (flags.output === 'table')
     return printLines(
       [...reportTable(report), ...requestTable(objectives, report.period), ...(notes.length > 0 ? ['', ...notes] : [])],

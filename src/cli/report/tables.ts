@@ -98,14 +98,16 @@ function maintenanceText({ total, runs }: TargetAvailability): string {
 
 export function notesOf(
   { period, targets, dataStartMs, historyCommand }: AvailabilityReport,
+  objectives: readonly RequestObjective[],
   teams: readonly string[],
 ): string[] {
   const notes: string[] = []
-  for (const team of teams.filter((name) => !targets.some((target) => target.team === name)))
+  for (const team of teams.filter((name) => ![...targets, ...objectives].some((row) => row.team === name)))
     notes.push(`No target in this report has the team ${JSON.stringify(team)}.`)
 
-  if (dataStartMs === null) notes.push('There is no data for this period.')
-  else if (dataStartMs > period.startMs)
+  const hasData = dataStartMs !== null || objectives.some((objective) => objective.dataStartMs !== null)
+  if (!hasData) notes.push('There is no data for this period.')
+  if (dataStartMs !== null && dataStartMs > period.startMs)
     notes.push(
       `The data begins on ${printLocalMinutes(dataStartMs, period.timezone)}, so the figures cover only a part of this period.`,
     )
