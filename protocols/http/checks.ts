@@ -22,6 +22,8 @@ export const checkMetrics = {
   lastReport: 'promhive_check_last_report_timestamp_seconds',
   /** Absent until a cron job has succeeded. */
   lastSuccess: 'promhive_check_last_success_timestamp_seconds',
+  /** 1. It exists only while a maintenance window covers the check. */
+  maintenance: 'promhive_check_maintenance',
   /** Until when a renamed check had the labels `former_job` and `former_instance`. */
   formerName: 'promhive_check_former_name_timestamp_seconds',
 } as const

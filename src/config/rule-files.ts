@@ -13,6 +13,7 @@ import {
   isLegacyMetricName,
   metricNameLabel,
   compareText,
+  labelsToObject,
   labelValue,
   quote,
   type Labels,
@@ -232,13 +233,14 @@ function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Re
   }
 
   const objectives: ObjectiveDefinition[] = []
+  const groupLabels = { ...written.labels, ...labelsToObject(checks.owner ?? []) }
   for (const writtenObjective of written.objectives) {
     const objective = reader.isBroken(writtenObjective)
       ? null
       : toObjective(writtenObjective, objectives, checks, reader)
     if (objective === null) continue
     objectives.push(objective)
-    appendAll(rules, rulesOfObjective(objective, reader.placeOf(writtenObjective)))
+    appendAll(rules, rulesOfObjective(objective, groupLabels, reader.placeOf(writtenObjective)))
     yield
   }
 

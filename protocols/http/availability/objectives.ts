@@ -42,6 +42,12 @@ export const objectiveLabel = 'objective'
 
 export const objectiveNamePattern = /^[\w.-]{1,100}$/
 
+/** The label by which an objective for requests names the check of the same service. */
+export const checkLabel = 'check'
+
+export const requestAlerts = { fast: 'ErrorBudgetBurnsFast', slow: 'ErrorBudgetBurnsSlowly' } as const
+export const requestAlertNames: readonly string[] = Object.values(requestAlerts)
+
 /** Stands for the range in an objective's query, as in Sloth. */
 export const windowPlaceholder = '{{.window}}'
 
@@ -65,6 +71,8 @@ export type ObjectiveDefinition = Readonly<{
   total: string
   /** Further labels of its series and alerts, such as `team`. */
   labels: LabelMap
+  /** Those of `requestAlertNames` that are turned off. */
+  disabled: readonly string[]
 }>
 
 /** Where an objective is written. `saved` is null unless the ruler API can change the group. */

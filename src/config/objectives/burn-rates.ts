@@ -24,7 +24,7 @@ export const waitsLabel = 'promhive_waits'
 export const burnText = 'its error budget {{ printf "%.1f" $value }} times as fast as its objective allows'
 
 /** A query for the burn rate over a window. */
-type BurnRate = (windowMs: number) => string
+export type BurnRate = (windowMs: number) => string
 
 /** Has a result if the rates over both windows of any pair are too high. Its value is that over the long window. */
 export function burnsTooFast(pairs: readonly BurnWindows[], overLong: BurnRate, overShort = overLong): string {

@@ -7,8 +7,10 @@ import {
   objectiveMetrics,
   rateQuery,
   ratioOfPercent,
+  requestAlerts,
   type ObjectiveDefinition,
 } from '../../../protocols/http/availability/objectives.ts'
+import type { LabelMap } from '../../../protocols/http/prometheus-responses.ts'
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import type { AlertingRuleOptions, RuleOptions, RulePosition } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
@@ -27,8 +29,8 @@ import {
   waitsLabel,
   type BurnWindows,
 } from './burn-rates.ts'
+import { checkHolds } from './check-holds.ts'
 
-const fastBurnAlert = 'ErrorBudgetBurnsFast'
 const recordedRange = '5m'
 /** The most steps in which a window is searched for the first requests. */
 const ageStepsMax = 360
@@ -51,7 +53,11 @@ function ageInWindow({ total }: ObjectiveDefinition, windowMs: number): string {
 }
 
 /** @param position that of the objective in its file. */
-export function rulesOfObjective(objective: ObjectiveDefinition, position: RulePosition): RuleOptions[] {
+export function rulesOfObjective(
+  objective: ObjectiveDefinition,
+  groupLabels: LabelMap,
+  position: RulePosition,
+): RuleOptions[] {
   const { name, percent, failed, total } = objective
   const labels = labelsFromObject({ ...objective.labels, [objectiveLabel]: name })
   const ownSeries = `${objectiveLabel}="${name}"`
@@ -67,12 +73,13 @@ export function rulesOfObjective(objective: ObjectiveDefinition, position: RuleP
 
   const overShort = (windowMs: number): string => burnRate(objective, windowMs)
   const overLong = (windowMs: number): string => `${overShort(windowMs)}\n  * ${ageInWindow(objective, windowMs)}`
+  const holds = checkHolds({ ...groupLabels, ...objective.labels }, overShort)
   const alert = (alertName: string, severity: string, pairs: readonly BurnWindows[]): AlertingRuleOptions => ({
     kind: 'alert',
     name: alertName,
     expr: burnsTooFast(pairs, overLong, overShort),
     precondition: mayBurnTooFast(pairs, overShort),
-    forMs: 0,
+    forMs: holds?.forMs ?? 0,
     keepFiringForMs: burnKeepsFiringMs,
     labels: mergePairs(labels, ['severity', severity]),
     annotations: labelsFromObject({
@@ -88,16 +95,20 @@ export function rulesOfObjective(objective: ObjectiveDefinition, position: RuleP
     origin: 'objective',
   })
 
+  const fast = alert(requestAlerts.fast, 'critical', fastBurns)
+  const slow = alert(requestAlerts.slow, 'warning', [slowBurn])
+  const hasPaged = recentFastBurns(`alertname="${fast.name}", ${ownSeries}`)
+  const alerts =
+    holds === null
+      ? [fast, waitingFor(hasPaged, slow)]
+      : [waitingFor(holds.fast, fast), waitingFor(`${hasPaged}\nor ${holds.slow}`, slow)]
+
   const totalRate = rateQuery(total, recordedRange)
   return [
     record(objectiveMetrics.ofRequests, `vector(${ratioOfPercent(percent)})`),
     record(objectiveMetrics.totalRate, totalRate),
     record(objectiveMetrics.failedRate, `${rateQuery(failed, recordedRange)} or 0 * ${totalRate}`),
-    alert(fastBurnAlert, 'critical', fastBurns),
-    waitingFor(
-      recentFastBurns(`alertname="${fastBurnAlert}", ${ownSeries}`),
-      alert('ErrorBudgetBurnsSlowly', 'warning', [slowBurn]),
-    ),
+    ...alerts.filter((rule) => !objective.disabled.includes(rule.name)),
   ]
 }
 

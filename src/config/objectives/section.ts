@@ -5,12 +5,13 @@ import {
   objectiveNamePattern,
   parseObjectivePercent,
   rateQuery,
+  requestAlertNames,
   windowPlaceholder,
   type ObjectiveDefinition,
 } from '../../../protocols/http/availability/objectives.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { quote } from '../../core/model/labels.ts'
-import { alwaysPrinted, field, map, struct, text, type Report, type ValueOf } from '../../core/schema/schema.ts'
+import { alwaysPrinted, field, list, map, struct, text, type Report, type ValueOf } from '../../core/schema/schema.ts'
 
 export const objectiveSchema = struct('config.Objective', {
   name: alwaysPrinted(text()),
@@ -18,6 +19,7 @@ export const objectiveSchema = struct('config.Objective', {
   failed: alwaysPrinted(text()),
   total: alwaysPrinted(text()),
   labels: field(map(text())),
+  disabled: field(list(text())),
 })
 
 export type WrittenObjective = ValueOf<typeof objectiveSchema>
@@ -34,7 +36,7 @@ export function readObjective(
   checkExpr: (expr: string) => string | null,
   report: Report,
 ): ObjectiveDefinition | null {
-  const { name, failed, total, labels } = written
+  const { name, failed, total, labels, disabled } = written
   const problems: Parameters<Report>[] = []
 
   if (!objectiveNamePattern.test(name))
@@ -55,8 +57,11 @@ export function readObjective(
     if (value.includes('{{')) problems.push([['labels', label], `the label ${label} cannot be a template`])
   }
 
+  for (const alert of disabled.filter((given) => !requestAlertNames.includes(given)))
+    problems.push(['disabled', `"disabled" has ${quote(alert)}, but its alerts are ${requestAlertNames.join(' and ')}`])
+
   for (const [where, message] of problems) report(where, message)
-  return percent === null || problems.length > 0 ? null : { name, percent, failed, total, labels }
+  return percent === null || problems.length > 0 ? null : { name, percent, failed, total, labels, disabled }
 }
 
 function problemOfQuery(query: string, checkExpr: (expr: string) => string | null): string | null {

@@ -1,4 +1,5 @@
-// The series from which rules learn a check's objective, and how fast its error budget is spent.
+// The series from which rules learn a check's objective and maintenance, and how fast its error budget is spent.
+import { checkMetrics } from '../../../protocols/http/checks.ts'
 import {
   objectiveMetrics,
   parseObjectivePercent,
@@ -7,6 +8,9 @@ import {
 
 const gauge = (name: string, help: string, value: number): string =>
   `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${value}\n`
+
+/** An objective for requests may name any check, so this does not depend on the check's own. */
+export const maintenanceMetricText = gauge(checkMetrics.maintenance, 'A maintenance window covers the check.', 1)
 
 /**
  * In Prometheus' text format; '' without a valid objective. A failure carries its own weight in seconds, so that a sum

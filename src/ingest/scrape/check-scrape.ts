@@ -9,7 +9,7 @@ import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import type { HttpResponse } from '../../core/ports/http.ts'
 import { kindOfAddress } from '../checks/definition.ts'
 import { printFormerNames } from '../checks/former-name-metrics.ts'
-import { printObjectiveMetrics } from '../checks/objective-metrics.ts'
+import { maintenanceMetricText, printObjectiveMetrics } from '../checks/objective-metrics.ts'
 import { notRun, printCheckMetrics, type CheckResult } from '../checks/result.ts'
 import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import type { Target } from './target.ts'
@@ -43,10 +43,12 @@ export function responseOfCheck(
 ): HttpResponse {
   const { url, labels, allLabels, intervalMs } = target
   const kind = kindOfAddress(url)
-  const isDowntime = result.state === 'down' && kind !== null && isInMaintenance?.(kind, labels) !== true
+  const isMaintained = kind !== null && isInMaintenance?.(kind, labels) === true
+  const isDowntime = result.state === 'down' && kind !== null && !isMaintained
   const body = utf8Bytes(
     printCheckMetrics(kind, result) +
       printFormerNames(formerNamesOf(allLabels)) +
+      (isMaintained ? maintenanceMetricText : '') +
       printObjectiveMetrics(labelValue(allLabels, settingLabels.objective), isDowntime ? intervalMs : 0),
   )
   return { status: 200, headers, body, wireBytes: body.length }

@@ -1,5 +1,6 @@
 // The built-in rules about a hive. They are a rule file, so that another Prometheus can load them too.
 import { fileURLToPath } from 'node:url'
+import { requestAlertNames } from '../../../protocols/http/availability/objectives.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { isBuiltInName } from '../../config/built-in-rules/selection.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
@@ -27,5 +28,10 @@ export function unknownRuleWarnings(config: PrometheusConfig): string[] {
     hiveRuleGroups().some(({ rules }) => rules.some((rule) => rule.name === name))
   return config.builtInRules.disabled
     .filter((name) => !isBuiltInName(name, config) && !isAboutHive(name))
-    .map((name) => `built_in_rules.disabled has ${name}, which is no built-in rule. \`promhive rules\` prints them`)
+    .map((name) => {
+      const advice = requestAlertNames.includes(name)
+        ? 'List it under "disabled" in each objective'
+        : '`promhive rules` prints them'
+      return `built_in_rules.disabled has ${name}, which is no built-in rule. ${advice}`
+    })
 }

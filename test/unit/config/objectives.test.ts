@@ -77,10 +77,19 @@ describe('an objective in a rule file', () => {
     [{ failed: checkout.total }, 'every request would count as failed'],
     [{ labels: { severity: 'page' } }, 'set the label severity themselves'],
     [{ labels: { team: '{{ $value }}' } }, 'cannot be a template'],
+    [{ disabled: ['Slow'] }, 'its alerts are ErrorBudgetBurnsFast and'],
     [{ window: '7d' }, 'window'],
   ])('is refused with %j', (change, message) => {
     const { problems } = parseRuleFile(fileWith({ ...checkout, ...change }), 'shop.yml', checks)
     expect(problems.map((problem) => problem.message)).toEqual([expect.stringContaining(message)])
+  })
+
+  it('records its figures without the alerts that are turned off', () => {
+    const objective = { ...checkout, disabled: ['ErrorBudgetBurnsSlowly'], labels: { check: 'a "quoted" name' } }
+    const { groups } = parseRuleFile(fileWith(objective), 'shop.yml', checks)
+    expect(groups[0].rules.map(({ kind }) => kind)).toEqual(['record', 'record', 'record', 'alert'])
+    expect(groups[0].rules[3].name).toBe('ErrorBudgetBurnsFast')
+    expect(parseRuleFile(groupsText(groups), 'printed.yml', checks).problems).toEqual([])
   })
 
   it('cannot have the name of another one', () => {

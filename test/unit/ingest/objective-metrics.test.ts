@@ -7,7 +7,8 @@ const ratio = 'promhive_check_objective_ratio 0.999'
 it.each([
   ['99.9', 'up', false, [ratio]],
   ['99.9', 'down', false, [ratio, 'promhive_check_downtime_seconds 30']],
-  ['99.9', 'down', true, [ratio]],
+  ['99.9', 'down', true, ['promhive_check_maintenance 1', ratio]],
+  ['', 'up', true, ['promhive_check_maintenance 1']],
   ['99.9', 'error', false, [ratio]],
   ['', 'down', false, []],
 ])('the objective %j of a check that is %s, in maintenance: %s', (objective, state, isInMaintenance, expected) => {
@@ -22,6 +23,6 @@ it.each([
   expect(
     Buffer.from(body)
       .toString()
-      .match(/^promhive_check_(objective|downtime).*/gm) ?? [],
+      .match(/^promhive_check_(objective|downtime|maintenance).*/gm) ?? [],
   ).toEqual(expected)
 })

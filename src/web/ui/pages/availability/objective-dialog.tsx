@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks'
 import { manualLink } from '../../../../../protocols/http/manual.ts'
 import {
+  checkLabel,
   objectiveNamePattern,
   parseObjectivePercent,
   rateQuery,
@@ -22,7 +23,7 @@ import { verbatim } from '../targets/target-options.tsx'
 
 const namespace = 'objectives'
 
-type Fields = Readonly<{ name: string; percent: string; failed: string; total: string; team: string }>
+type Fields = Readonly<{ name: string; percent: string; failed: string; total: string; team: string; check: string }>
 
 const inputs: readonly Readonly<{ field: keyof Fields; label: string; placeholder: string }>[] = [
   { field: 'name', label: 'Name', placeholder: 'such as checkout' },
@@ -30,33 +31,47 @@ const inputs: readonly Readonly<{ field: keyof Fields; label: string; placeholde
   { field: 'failed', label: 'Counter of failed requests', placeholder: 'http_requests_total{job="shop", code=~"5.."}' },
   { field: 'percent', label: 'Requests that must succeed in 30 days, in %', placeholder: 'such as 99.9' },
   { field: 'team', label: 'Team that gets its alerts', placeholder: 'none, or such as shop' },
+  {
+    field: 'check',
+    label: 'Check of the same service, so that an outage pages once',
+    placeholder: 'optional, such as https://shop.example.org',
+  },
 ]
 
 function fieldsOf(definition: ObjectiveDefinition | undefined): Fields {
   const { name = '', percent = 99.9, failed = '', total = '', labels } = definition ?? {}
-  return { name, percent: String(percent), failed, total, team: labels?.['team'] ?? '' }
+  return {
+    name,
+    percent: String(percent),
+    failed,
+    total,
+    team: labels?.['team'] ?? '',
+    check: labels?.[checkLabel] ?? '',
+  }
 }
 
-/** Throws for the mistakes that need no server. @param old keeps the labels that the form does not have. */
+/** Throws for the mistakes that need no server. @param old keeps what the form does not have. */
 function definitionOf(fields: Fields, old: ObjectiveDefinition | undefined): ObjectiveDefinition {
   const name = fields.name.trim()
   if (!objectiveNamePattern.test(name)) throw new Error('The name must be letters, digits and the characters _ . -')
   const { value: percent, problem } = parseObjectivePercent(fields.percent)
   if (problem !== null) throw new Error(`An objective ${problem}.`)
 
-  const { team: _oldTeam, ...labels } = old?.labels ?? {}
+  const { team: _oldTeam, [checkLabel]: _oldCheck, ...labels } = old?.labels ?? {}
   const team = fields.team.trim()
+  const check = fields.check.trim()
   const hasTeam = team !== '' && team !== 'none'
   return {
     name,
     percent,
     failed: fields.failed.trim(),
     total: fields.total.trim(),
-    labels: { ...labels, ...(hasTeam && { team }) },
+    labels: { ...labels, ...(hasTeam && { team }), ...(check !== '' && { [checkLabel]: check }) },
+    disabled: old?.disabled ?? [],
   }
 }
 
-function groupText(group: string, { name, percent, failed, total, labels }: ObjectiveDefinition): string {
+function groupText(group: string, { name, percent, failed, total, labels, disabled }: ObjectiveDefinition): string {
   const labelLines = Object.entries(labels).map(([label, value]) => `      ${yamlScalar(label)}: ${yamlScalar(value)}`)
   return [
     `name: ${yamlScalar(group)}`,
@@ -66,6 +81,7 @@ function groupText(group: string, { name, percent, failed, total, labels }: Obje
     `    failed: ${yamlScalar(failed)}`,
     `    total: ${yamlScalar(total)}`,
     ...(labelLines.length > 0 ? ['    labels:', ...labelLines] : []),
+    ...(disabled.length > 0 ? [`    disabled: [${disabled.join(', ')}]`] : []),
     '',
   ].join('\n')
 }
@@ -133,7 +149,7 @@ export function ObjectiveDialog({ source, changed, close }: Props) {
           <label key={field}>
             {label}
             <input
-              required={field !== 'team'}
+              required={field !== 'team' && field !== 'check'}
               // Its history is stored under the name
               disabled={field === 'name' && source !== null}
               placeholder={placeholder}

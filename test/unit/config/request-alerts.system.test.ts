@@ -1,0 +1,87 @@
+// Which messages an objective for requests sends if it names the check of its service.
+import { expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { ruleFileText } from '../../../src/config/built-in-rules/rule-file.ts'
+import { builtInRules } from '../../../src/config/built-in-rules/table.ts'
+import { formerNamesLabel } from '../../../src/core/model/targets/setting-labels.ts'
+import { maintenanceMetricText } from '../../../src/ingest/checks/objective-metrics.ts'
+import { printCheckMetrics } from '../../../src/ingest/checks/result.ts'
+import { isLong } from '../../support/long-tests.ts'
+import { watch, type Target } from '../../support/paging/outages.ts'
+
+const fast = 'ErrorBudgetBurnsFast'
+
+/** One character for each minute: with `r` all requests fail, with `x` the check too, and `m` is `r` in maintenance. */
+type Row = { history: string; pages: string[]; labels?: object; targetLabels?: object; disabled?: string[] }
+
+const outage = 'x'.repeat(8)
+const table: Record<string, Row> = {
+  outage: { history: outage, pages: ['SiteDown'] },
+  maintenance: { history: 'mmm', pages: [] },
+  'only-requests': { history: 'rrr', pages: [fast] },
+  ...(isLong && {
+    'short-outage': { history: 'xxx', pages: [fast] },
+    'goes-on-failing': { history: outage + 'r'.repeat(10), pages: ['SiteDown', fast] },
+    'fails-after-maintenance': { history: `mmm${'r'.repeat(10)}`, pages: [fast] },
+    'no-check': { history: outage, labels: { check: '' }, pages: [fast, 'SiteDown'] },
+    'other-team': { history: outage, targetLabels: { team: 'other' }, pages: [fast, 'SiteDown'] },
+    'mere-warning': { history: outage, targetLabels: { __promhive_severity__: 'warning' }, pages: [fast, 'SiteDown'] },
+    'turned-off': { history: 'r'.repeat(6), disabled: [fast], pages: ['ErrorBudgetBurnsSlowly'] },
+  }),
+}
+
+function targetOf({ history, targetLabels }: Row): Target {
+  let [total, failed] = [0, 0]
+  const respond = (index: number): string => {
+    const event = history[Math.floor(index / 4)] ?? '.'
+    total += 100
+    if (event !== '.') failed += 100
+    const state = event === 'x' ? 'down' : 'up'
+    return (
+      printCheckMetrics('http', { state, cause: 'timeout', detail: '', metrics: [['probe_http_status_code', 200]] }) +
+      (event === 'm' ? maintenanceMetricText : '') +
+      `requests_total ${total}\nfailures_total ${failed}`
+    )
+  }
+  return { respond, labels: { team: 'shop', ...targetLabels } }
+}
+
+it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])('an outage pages once: %o', async ({ isHive }) => {
+  const rows = Object.entries(table)
+  const objectives = rows.map(([name, { labels, disabled }]) => ({
+    name,
+    objective: 99.9,
+    total: `requests_total{instance="${name}"}`,
+    failed: `failures_total{instance="${name}"}`,
+    // The pager sorts its messages by `instance`
+    labels: { check: name, instance: name, ...labels },
+    disabled,
+  }))
+  const all = builtInRules({ downAfterMs: 300_000, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
+  const { groups } = parse(ruleFileText(all.filter(({ name }) => name === 'SiteDown')))
+  const server = watch(Object.fromEntries(rows.map(([name, row]) => [name, targetOf(row)])), { rules: [], isHive })
+  server.install(JSON.stringify({ groups: [...groups, { name: 'shop', labels: { team: 'shop' }, objectives }] }))
+  await server.begin(120)
+  await server.pass((isLong ? 45 : 18) * 60)
+
+  for (const [name, { pages }] of rows) {
+    const firing = server.messages[name].filter(({ status }) => status === 'firing')
+    const names = firing.map(({ labels }) => labels.alertname)
+    expect.soft(names, name).toEqual(pages)
+  }
+})
+
+it('pages although its label `instance` is the former name of a target', async () => {
+  const targets = { old: targetOf({ history: '...rr', pages: [] }) }
+  const objective = { name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total' }
+  const rules = JSON.stringify({ groups: [{ name: 'shop', labels: { instance: 'old' }, objectives: [objective] }] })
+  const server = watch(targets, { rules: [] })
+  server.install(rules)
+  await server.begin(60)
+
+  const formerNames = [{ job: 'node', instance: 'old', machine: '', untilMs: server.world.clock.nowMs() }]
+  Object.assign(targets.old.labels, { instance: 'new', [formerNamesLabel]: JSON.stringify(formerNames) })
+  server.install(rules)
+  await server.pass(6 * 60)
+  expect(server.messages.old.map(({ labels }) => labels.alertname)).toEqual([fast])
+})
