@@ -45,6 +45,7 @@ async function expire() {
   badge.getElementById('current').remove()
   badge.querySelector('title').textContent = expired.dataset.title
   expired.removeAttribute('display')
+  badge.querySelector('#corners rect').setAttribute('width', expired.getBBox().width)
   const response = remainingMs > 0 ? await fetch(location.href, { cache: 'no-cache' }).catch(() => null) : null
   if (response?.ok) location.reload()
 }

@@ -43,7 +43,7 @@ export class Ownership {
     return this.#deps.records.present().flatMap(({ place, marks }) => (place === this.#place ? marks : []))
   }
 
-  /** Whether this node has found another server there. It then stays away, also when that one stops or is turned off. */
+  /** Whether this node has found another server there. It then stays away, also after that one has left. */
   get hasYielded(): boolean {
     return this.#deps.records.get(this.#id)?.hasYielded ?? false
   }
