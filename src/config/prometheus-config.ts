@@ -40,6 +40,7 @@ import {
   neverExpandedWarnings,
   otherSyntaxWarnings,
   variableUseOf,
+  writtenSecretPaths,
   type VariableUse,
 } from '../core/schema/variables.ts'
 import { rootPath } from './places.ts'
@@ -101,6 +102,8 @@ export type LoadOptions = ConfigFiles &
     /** --config.expand-env. It does not apply to scrape_config_files, which other people and programs may write. */
     expandsEnv?: boolean | undefined
     features?: ConfigFeatures
+    /** Gets the paths of the secrets that stand in the file itself, except in jobs that a reload reuses. */
+    onWrittenSecrets?: (paths: readonly string[]) => void
     /** The values of --storage.tsdb.retention.time and .size, for files without a `retention` section. */
     retention?: RetentionDefault
     /** The value of --log.level, for files without `runtime.log_level`. */
@@ -193,6 +196,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
 
   const unexpandedWarnings = options.expandsEnv === true ? [] : missingFlagWarnings(source, path)
   const variables = variableUseOf(reader, [...unexpandedWarnings, ...included.warnings])
+  options.onWrittenSecrets?.(writtenSecretPaths(reader))
   // After a warning, keep no job for reuse: a reused job is not read again, so the next reload would lack its warning
   const byText = variables.warnings.length === 0 ? jobs.byText : new Map<string, LoadedJob>()
 

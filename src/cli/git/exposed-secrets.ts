@@ -14,9 +14,10 @@ export function exposedSecrets(flags: ServeFlags, source: ConfigSource, workingD
   const advice = 'Put it into a file that .gitignore covers, and name that with the setting that ends in _file'
 
   const configFile = resolve(workingDirectory, flags['config.file'])
-  const { config } = loadConfig(configFile, { ...source, expandsEnv: flags['config.expand-env'], agent: flags.agent })
-  for (const path of config?.variables.writtenSecrets ?? [])
-    problems.push(`${configFile}: git would get the secret in ${path}. ${advice}`)
+  const onWrittenSecrets = (paths: readonly string[]): void => {
+    for (const path of paths) problems.push(`${configFile}: git would get the secret in ${path}. ${advice}`)
+  }
+  loadConfig(configFile, { ...source, expandsEnv: flags['config.expand-env'], agent: flags.agent, onWrittenSecrets })
 
   if (flags['alertmanager.config.file'] !== '') {
     const path = resolve(workingDirectory, flags['alertmanager.config.file'])

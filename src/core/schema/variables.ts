@@ -12,8 +12,6 @@ export type VariableUse = Readonly<{
   warnings: readonly string[]
   /** The variables whose values were inserted into secrets. */
   secretNames: readonly string[]
-  /** The paths of the secrets that come from no variable. */
-  writtenSecrets: readonly string[]
 }>
 
 /** The spellings of other programs: `${NAME}`, `${NAME:-default}` and `$(NAME)`. */
@@ -63,6 +61,10 @@ function referencedName(secret: string): string | null {
 export const variableUseOf = (reader: Reader, warnings: readonly string[]): VariableUse => ({
   warnings: [...otherSyntaxWarnings(reader), ...warnings],
   secretNames: Array.from(reader.secrets.keys()).flatMap((node) => node.variables ?? []),
-  writtenSecrets: Array.from(reader.secrets).flatMap(([{ text, variables = [] }, path]) =>
- text === '' || variables.length > 0 ? [] : [path]),
 })
+
+/** The paths of the secrets that come from no variable. */
+export const writtenSecretPaths = (reader: Reader): string[] =>
+  Array.from(reader.secrets).flatMap(([{ text, variables = [] }, path]) =>
+    text === '' || variables.length > 0 ? [] : [path],
+  )

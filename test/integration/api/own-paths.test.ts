@@ -30,7 +30,7 @@ it('describes each of our routes with its methods and its right, and no other', 
   const ofServer = [...routes, ...loginRoutes(unused, { externalUrl: 'http://localhost:9090' })].flatMap(keysOf)
   const ofAlertmanager = [...hostHandlers(unused, unused, unused, unused).keys()]
   const all = [...ofServer, ...ofAlertmanager.map((key) => key.replace(' /', ' /alertmanager/'))]
-  const own = new Set(all.filter((key) => /\/api\/(promhive|v1\/cluster)/.test(key)))
+  const own = new Set(all.filter((key) => /\/api\/(promhive|annotations|v1\/cluster)/.test(key)))
 
   const described = ownTopics.flatMap(({ operations }) => operations).flatMap(keysOf)
   expect(new Set(described)).toEqual(own)

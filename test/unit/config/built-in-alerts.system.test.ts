@@ -276,7 +276,10 @@ it('an alert of a rule without settings continues when the built-in rule replace
   await server.restart(() => server.install())
   await server.pass(900)
   expect(server.messages.db.map(({ status }) => status)).toEqual(['firing'])
-  expect(await seriesNames(server, ownSeries)).toEqual(['promhive_scrape_cause db status 502'])
+  expect(await seriesNames(server, ownSeries)).toEqual([
+    'promhive_scrape_cause db status 502',
+    'promhive_target_interval_seconds db',
+  ])
 })
 
 it('changed settings leave a firing alert alone, and a new severity applies to the next outage', async () => {
@@ -300,7 +303,10 @@ it('changed settings leave a firing alert alone, and a new severity applies to t
   expect(sent()).toEqual([])
   await server.pass(1300)
   expect(sent()).toEqual(['resolved warning', 'firing critical'])
-  expect(await seriesNames(server, ownSeries)).toEqual(['promhive_scrape_cause db status 502'])
+  expect(await seriesNames(server, ownSeries)).toEqual([
+    'promhive_scrape_cause db status 502',
+    'promhive_target_interval_seconds db',
+  ])
 })
 
 it('a target that was repaired during a pause resolves within minutes', async () => {

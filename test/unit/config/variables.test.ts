@@ -54,7 +54,6 @@ describe('warnings', () => {
     expect(load(memoryFiles(files, { A: '$HUNTER', B: '/' })).variables).toEqual({
       warnings: [],
       secretNames: ['A'],
-      writtenSecrets: [],
     })
   })
 

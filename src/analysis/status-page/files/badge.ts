@@ -5,6 +5,7 @@
 import { serviceStateTexts, type ServiceState } from '../../../../protocols/http/availability/status-page.ts'
 import { currentMs, type PublicService, type PublicStatus } from '../public-status.ts'
 import { markup, Markup } from './markup.ts'
+import { badgeScript } from './page-script.ts'
 import { printTime } from './wording.ts'
 
 /** All are dark enough for white text. */
@@ -36,21 +37,7 @@ const stateSegment = (state: ServiceState): Segment => ({
   color: colors[state],
 })
 
-/** A badge that expires while it is open loads the newest one, if there is any. */
-const expiryScript = new Markup(`
-const badge = document.documentElement
-const remainingMs = badge.dataset.expires - Date.now()
-async function expire() {
-  const expired = badge.getElementById('expired')
-  badge.getElementById('current').remove()
-  badge.querySelector('title').textContent = expired.dataset.title
-  expired.removeAttribute('display')
-  badge.querySelector('#corners rect').setAttribute('width', expired.getBBox().width)
-  const response = remainingMs > 0 ? await fetch(location.href, { cache: 'no-cache' }).catch(() => null) : null
-  if (response?.ok) location.reload()
-}
-setTimeout(expire, Math.max(0, remainingMs))
-`)
+const expiryScript = new Markup(badgeScript)
 
 function drawing(segments: readonly Segment[]): Readonly<{ shapes: Markup[]; width: number; title: string }> {
   const shapes: Markup[] = []

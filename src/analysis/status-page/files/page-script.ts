@@ -50,3 +50,19 @@ setInterval(refresh, 30000)
 addEventListener('pageshow', refresh)
 document.addEventListener('visibilitychange', refresh)
 `
+
+/** A badge that expires while it is open loads the newest one, if there is any. */
+export const badgeScript = `
+const badge = document.documentElement
+const remainingMs = badge.dataset.expires - Date.now()
+async function expire() {
+  const expired = badge.getElementById('expired')
+  badge.getElementById('current').remove()
+  badge.querySelector('title').textContent = expired.dataset.title
+  expired.removeAttribute('display')
+  badge.querySelector('#corners rect').setAttribute('width', expired.getBBox().width)
+  const response = remainingMs > 0 ? await fetch(location.href, { cache: 'no-cache' }).catch(() => null) : null
+  if (response?.ok) location.reload()
+}
+setTimeout(expire, Math.max(0, remainingMs))
+`

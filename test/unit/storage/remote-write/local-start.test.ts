@@ -29,7 +29,7 @@ it.each([
     return { status: 500, headers: {}, body: new Uint8Array(0) }
   }
   const reader = createRemoteRead({
-    storage: { chunkRangeMs: 2 * hour, holders: { requestAll: async () => [kept] } },
+    storage: { chunkRangeMs: 2 * hour, settings: { blocks: { retentionMs: 50 * hour } }, holders: { requestAll: async () => [kept] } },
     ports: { clock: simulatedClock(100 * hour), metrics: new MetricsRegistry(), logger: silentLogger, http: { client: () => ({ request }) } },
   } as never)
   await reader.apply([{ url: 'http://other/read', readRecent: false, requiredMatchers: {} } as never], [])

@@ -1,5 +1,5 @@
-// Grafana's routes for annotations (protocols/http/dashboards/annotations.ts). The right `annotate` adds annotations, and changes
-// those of the same caller; `edit` changes all. A tenant reaches only its own.
+// Grafana's routes for annotations (protocols/http/dashboards/annotations.ts). The right `annotate` adds annotations,
+// and changes those of the same caller; `edit` changes all. A tenant reaches only its own.
 import { annotationsPath, type Annotation } from '../../../../../protocols/http/dashboards/annotations.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { ApiResponse } from '../../edge/envelope.ts'

@@ -1,4 +1,4 @@
-// The routes for reports of availability. protocols/http/availability/reports.ts describes their parameters and responses.
+// The routes for reports of availability. protocols/http/availability/reports.ts describes them.
 import {
   availabilityPath,
   outagesPath,

@@ -56,7 +56,7 @@ export const maintenance: ApiTopic = {
       methods: ['GET'],
       path: keptAvailabilityPath,
       right: 'read',
-      summary: 'Show how long the series of availability are kept',
+      summary: 'Show the retention of availability',
       response: data(typeNamed('KeptAvailability')),
     },
     {
