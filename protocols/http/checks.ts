@@ -24,8 +24,6 @@ export const checkMetrics = {
   lastSuccess: 'promhive_check_last_success_timestamp_seconds',
   /** 1. It exists only while a maintenance window covers the check. */
   maintenance: 'promhive_check_maintenance',
-  /** Until when a renamed check had the labels `former_job` and `former_instance`. */
-  formerName: 'promhive_check_former_name_timestamp_seconds',
 } as const
 
 /** A cron job posts a form with `token` and `exit_code` to this path, followed by a slash and its name. */

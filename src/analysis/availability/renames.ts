@@ -4,7 +4,7 @@
 //   series "a"   ──── target 1 ────┤ ├──── target 2 ────
 //   series "b"                     ├────── target 1 ────
 //
-// A configured target has its former names in its labels. A check also stores them as series, which outlast its
+// A configured target has its former names in its labels. It also stores them as series, which outlast its
 // removal, and arrive from agents.
 import { renameDelayMs } from '../../../protocols/http/targets/changed-targets.ts'
 import { labelsKey, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'

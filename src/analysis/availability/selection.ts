@@ -138,6 +138,7 @@ function targetsNamed(name: string, targets: readonly Target[], renames: Renames
   const namesakes = targets.filter((target) => isSameAddress(target.name, name))
   const renamed = renames.lastOwnerOf(name)
   const nameKey = (labels: Labels): string => valuesKey(labels, ['job', 'instance'])
+  const onMachine = targets.filter(({ labels }) => isOnMachine(labels, name))
 
   const meanings = [
     targets.filter(({ id }) => id === name),
@@ -145,7 +146,11 @@ function targetsNamed(name: string, targets: readonly Target[], renames: Renames
     targets.filter(({ configured }) => configured !== null && isSameAddress(configured.address, name)),
     targets.filter(({ labels }) => renamed !== null && nameKey(labels) === nameKey(renamed)),
     namesakes,
-    targets.filter(({ labels }) => isOnMachine(labels, name)),
+    onMachine.some(({ isRemoved }) => !isRemoved) ? onMachine : [],
+    targets.filter(
+      (target) => !onMachine.includes(target) && target.series.some(({ labels }) => isOnMachine(labels, name)),
+    ),
+    onMachine,
   ]
   return meanings.find((found) => found.length > 0) ?? []
 }

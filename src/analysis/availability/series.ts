@@ -12,7 +12,7 @@ export const availabilityMetrics = {
   checkCause: checkMetrics.cause,
   scrapeCause: targetMetrics.cause,
   interval: targetMetrics.interval,
-  formerName: checkMetrics.formerName,
+  formerName: targetMetrics.formerName,
   /** These three tell the runs of a cron job. */
   deadline: checkMetrics.deadline,
   lastReport: checkMetrics.lastReport,

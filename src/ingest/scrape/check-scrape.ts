@@ -4,11 +4,9 @@ import { utf8Bytes } from '../../core/base/bytes.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelValue } from '../../core/model/labels.ts'
-import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import type { HttpResponse } from '../../core/ports/http.ts'
 import { kindOfAddress } from '../checks/definition.ts'
-import { printFormerNames } from '../checks/former-name-metrics.ts'
 import { maintenanceMetricText, printObjectiveMetrics } from '../checks/objective-metrics.ts'
 import { notRun, printCheckMetrics, type CheckResult } from '../checks/result.ts'
 import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
@@ -47,7 +45,6 @@ export function responseOfCheck(
   const isDowntime = result.state === 'down' && kind !== null && !isMaintained
   const body = utf8Bytes(
     printCheckMetrics(kind, result) +
-      printFormerNames(formerNamesOf(allLabels)) +
       (isMaintained ? maintenanceMetricText : '') +
       printObjectiveMetrics(labelValue(allLabels, settingLabels.objective), isDowntime ? intervalMs : 0),
   )

@@ -1,7 +1,16 @@
 // The series in which a scrape reports what Prometheus does not: why it has failed, and the settings of its target.
 import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
-import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
+import {
+  labelPairs,
+  labelsFromObject,
+  labelsKey,
+  labelValue,
+  mergeLabels,
+  withLabel,
+  type Labels,
+} from '../../core/model/labels.ts'
+import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import { infoLabels, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import type { BatchBuilder } from './batch.ts'
@@ -27,6 +36,12 @@ function samplesOf({ target, jobIntervalMs, cause, isWanted }: ScrapeDetails): S
     void samples.push({ labels: reportLabels(name, ownLabels), value })
   add(targetMetrics.interval, intervalMs / 1000)
   if (cause !== '') add(targetMetrics.cause, 1, withLabel(labels, 'cause', cause))
+
+  for (const [index, { job, instance, untilMs }] of formerNamesOf(allLabels).entries()) {
+    // The changes are numbered, because a target may have had one name twice
+    const former = labelsFromObject({ change: String(index + 1), former_instance: instance, former_job: job })
+    add(targetMetrics.formerName, untilMs / 1000, mergeLabels(labels, former))
+  }
 
   const hasLongInterval = intervalMs > jobIntervalMs || intervalMs >= longIntervalMs
   const info = [

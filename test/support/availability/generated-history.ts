@@ -141,7 +141,7 @@ function samplesOf({ kind, recordsInterval, former }: GeneratedTarget, { at, int
   if (recordsInterval) samples.push(['promhive_target_interval_seconds', labels, interval])
   if (former !== undefined && at > former.until) {
     const names = { change: '1', former_job: former.labels['job'], former_instance: former.labels['instance'] }
-    samples.push(['promhive_check_former_name_timestamp_seconds', { ...labels, ...names }, former.until])
+    samples.push(['promhive_target_former_name_timestamp_seconds', { ...labels, ...names }, former.until])
   }
   return samples
 }

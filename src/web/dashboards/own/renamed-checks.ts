@@ -1,7 +1,7 @@
 // Expressions that show the earlier series of a renamed check under its present name. A check reports each of its
 // former names, with the time until which it had it. Another check may have taken that name since.
-import { checkMetrics } from '../../../../protocols/http/checks.ts'
 import { renameDelayMs } from '../../../../protocols/http/targets/changed-targets.ts'
+import { targetMetrics } from '../../../core/model/targets/target-series.ts'
 
 /** Returns an expression over the series that these matchers select. */
 type Expression = (selector: string) => string
@@ -16,8 +16,8 @@ export const chosenChecks = '{instance=~"$instance"}'
 
 /** These keep a query from reading all checks in order to find the few that were renamed. */
 export const renameVariables = [
-  { name: 'former', label: 'Former names', query: `label_values(${checkMetrics.formerName}, former_instance)` },
-  { name: 'renamed', label: 'Renamed checks', query: `label_values(${checkMetrics.formerName}, instance)` },
+  { name: 'former', label: 'Former names', query: `label_values(${targetMetrics.formerName}, former_instance)` },
+  { name: 'renamed', label: 'Renamed checks', query: `label_values(${targetMetrics.formerName}, instance)` },
 ].map((variable) => ({ ...variable, isHidden: true }))
 
 /** `end()` would be the start of the last step, and miss a rename since then. */
@@ -27,7 +27,7 @@ const formerLabels = 'former_job, former_instance'
 
 /** For each name that was given up after the window of a step began, the check that had it then. */
 const ownersIn = (windowMs: string): string =>
-  `bottomk by (${formerLabels}) (1, ${checkMetrics.formerName} ${atEnd} > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
+  `bottomk by (${formerLabels}) (1, ${targetMetrics.formerName} ${atEnd} > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
 
 const withFormerLabels = (expr: string): string =>
   `label_replace(label_replace(${expr}, "former_job", "$1", "job", "(.*)"), "former_instance", "$1", "instance", "(.*)")`
@@ -46,7 +46,7 @@ export function acrossRenames(
     withFormerLabels(`${aggregation} without (machine, team) (${expression(selector)})`)
   const earlier =
     `${resultsOf('{instance=~"$former"}')} + on (${formerLabels}) group_left (job, instance) 0 * ${owners}` +
-    ` and on (job, instance) ${checkMetrics.formerName}${chosenChecks} ${atEnd}`
+    ` and on (job, instance) ${targetMetrics.formerName}${chosenChecks} ${atEnd}`
   const own = `${resultsOf(chosen)} unless on (${formerLabels}) ${owners}`
   return `${aggregation} without (${formerLabels}) (${earlier} or ${own})`
 }

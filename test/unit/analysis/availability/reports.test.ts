@@ -105,6 +105,18 @@ it('follows renames, and finds a target by a former name or its address', async 
   expect(await check(reports, { period: { since: '2027-01-09', until: '2027-01-09T01:00:00Z' } })).toEqual(['c: 60/0'])
 })
 
+it('follows the rename of a machine that was removed later, and finds it by either name', async () => {
+  const [web1, web2] = ['web1', 'web2'].map((machine) => ({ instance: `${machine}:9100`, machine }))
+  const record = { ...web2, change: '1', former_job: 'checks', former_instance: 'web1:9100' }
+  const reports = reportsOf([
+    series('up', web1, 0, 100, downIn(10, 20)),
+    series('up', web2, 100, 200),
+    series('promhive_target_former_name_timestamp_seconds', record, 100, 200, () => at(100) / 1000),
+  ])
+  for (const targets of [undefined, ['web1'], ['web2'], ['web1:9100']])
+    expect(await check(reports, { targets })).toEqual(['web2:9100 removed: 190/10'])
+})
+
 it('does not give the history of a name to the target that takes it', async () => {
   const stored = [probe({ instance: 'a' }, 0, now, downIn(100, now)), probe({ instance: 'b' }, 100)]
   const reports = reportsOf(stored, [

@@ -1,11 +1,10 @@
 // The history of renamed checks on their dashboard.
 import { expect, it } from 'vitest'
-import { printFormerNames } from '../../../../src/ingest/checks/former-name-metrics.ts'
 import { runScript } from '../../../../src/promql/promqltest/runner.ts'
 import { acrossRenames, availability } from '../../../../src/web/dashboards/own/renamed-checks.ts'
 import { ownScripts } from '../../../support/promql/scripts.ts'
 
-const formerName = 'promhive_check_former_name_timestamp_seconds'
+const formerName = 'promhive_target_former_name_timestamp_seconds'
 
 // `shop` is down in minutes 1 to 4, and becomes `old` at 4:30. A new `shop` begins in minute 7. At 4:30, `db` gets
 // another machine, and both of its series have a sample in minute 5. Nothing happens to `mail`.
@@ -50,10 +49,4 @@ it.each([
 ])('draws one line for %s', (instance, expected) => {
   const expr = acrossRenames('avg', (selector) => `probe_success${selector}`)
   expect(failuresOf('range from 0 to 10m step 1m', expr, instance, [expected])).toEqual([null, null])
-})
-
-it('escapes a former name', () => {
-  expect(printFormerNames([{ job: 'a', instance: 'b"\\\n', machine: '', untilMs: 1_500 }])).toContain(
-    `${formerName}{change="1",former_instance="b\\"\\\\\\n",former_job="a"} 1.5\n`,
-  )
 })
