@@ -10,6 +10,7 @@ import { labelsKey, labelValue, metricNameLabel, quote, valuesKey, type Labels }
 import { equals, type Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
+import { joinLabelChanges } from './label-changes.ts'
 import { Renames, renamesOfSeries, renamesOfTarget } from './renames.ts'
 import { availabilityMetrics } from './series.ts'
 import type { ReportRequest } from './service.ts'
@@ -43,10 +44,8 @@ export async function selectTargets(
 ): Promise<Selection> {
   const ignoredLabels = ignoredLabelsOf(source)
   // A target may have been renamed after the period
-  const records = await source.runs([equals(metricNameLabel, availabilityMetrics.formerName)], {
-    startMs: range.startMs,
-    endMs: nowMs + 1,
-  })
+  const untilNow = { startMs: range.startMs, endMs: nowMs + 1 }
+  const records = await source.runs([equals(metricNameLabel, availabilityMetrics.formerName)], untilNow)
   const renames = new Renames(
     [...source.configured.flatMap(renamesOfTarget), ...records.flatMap(renamesOfSeries)],
     ignoredLabels,
@@ -54,14 +53,14 @@ export async function selectTargets(
 
   const liveRange = { startMs: nowMs - liveMs, endMs: nowMs + 1 }
   const metrics = resultMetricsOf(filter.kinds)
-  const named = await namedInstances(source, filter, metrics, { startMs: range.startMs, endMs: nowMs + 1 })
+  const named = await namedInstances(source, filter, metrics, untilNow)
   const instances = named === null ? null : renames.related(named)
   const isNarrowed = instances !== null && instances.size <= narrowedInstancesMax
   const selectorsOf = (names: readonly string[]): Selector[] => [
     [matcherOfValues(metricNameLabel, names), ...(isNarrowed ? [matcherOfValues('instance', ['', ...instances])] : [])],
   ]
 
-  const all = targetsOf({
+  const byLabels = targetsOf({
     stored: await listSeries(source, selectorsOf([...metrics, availabilityMetrics.checkKind]), range),
     live: await source.liveSeries(selectorsOf(metrics), liveRange),
     liveSinceMs: liveRange.startMs,
@@ -69,6 +68,7 @@ export async function selectTargets(
     renames,
     ignoredLabels,
   })
+  const all = await joinLabelChanges(source, byLabels, untilNow)
 
   const byName = new Map(filter.targets?.map((name) => [name, targetsNamed(name, all, renames)]))
   const namedTargets = new Set([...byName.values()].flat())

@@ -136,6 +136,21 @@ it('follows a change of the team, but keeps apart what two teams have at once', 
   expect(await check(reportsOf(moved, [], { tenantLabel: 'team' }))).toEqual(['a x removed: 100/0', 'a y: 500/0'])
 })
 
+it('follows a change of another label, if one series begins as the other ends', async () => {
+  const withEnv = (env: string, from: number, to = now) => probe({ instance: 'a', env }, from, to, downIn(10, 20))
+  const changed = [withEnv('1', 0, 101), withEnv('2', 100, 200), withEnv('3', 205)]
+  expect(await check(reportsOf(changed))).toEqual(['a: 585/10'])
+  const before = { period: { since: '2027-01-09', until: '2027-01-09T01:00:00Z' } }
+  expect(await check(reportsOf(changed), before)).toEqual(['a: 50/10'])
+
+  const [start, rest] = [withEnv('1', 0, 100), withEnv('1', 200)]
+  const takenBack = [{ ...start, samples: [...start.samples, ...rest.samples] }, withEnv('2', 100, 200)]
+  expect(await check(reportsOf(takenBack))).toEqual(['a: 590/10'])
+
+  expect(await check(reportsOf([withEnv('1', 0, 100), withEnv('2', 200)]))).toEqual(['a removed: 90/10', 'a: 400/0'])
+  expect(await check(reportsOf(changed, [], { tenantLabel: 'env' }))).toHaveLength(3)
+})
+
 it('counts the servers of a pair once, and the targets of two agents twice', async () => {
   const pair = [
     probe({ instance: 'a', replica: '1' }, 0, 300, downIn(10, 20)),
