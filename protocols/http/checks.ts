@@ -18,6 +18,8 @@ export const checkMetrics = {
   deadline: 'promhive_check_deadline_timestamp_seconds',
   /** How much of that deadline a cron job has gained because the server was down; usually 0. */
   postponed: 'promhive_check_postponed_seconds',
+  /** While a cron job is late: the deadline of the newest run that it has not reported. */
+  missed: 'promhive_check_missed_deadline_timestamp_seconds',
   /** Absent until a cron job has reported. */
   lastReport: 'promhive_check_last_report_timestamp_seconds',
   /** Absent until a cron job has succeeded. */

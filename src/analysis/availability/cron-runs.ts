@@ -1,13 +1,13 @@
 // Finds the runs of a cron job in the samples of its check. Each new time of its last report is a run.
 //
-//   late      a check has seen the deadline pass. The report that follows belongs to this run
+//   late      a check has seen its deadline pass. The report that follows belongs to the last such run
 //   failed    any other report whose time has not become that of the last success
 //   on time   the rest
 import type { CronRuns } from '../../../protocols/http/availability/reports.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import type { Runs } from '../../core/model/runs/sample-runs.ts'
 
-type CronMetric = 'deadline' | 'lastReport' | 'lastSuccess'
+type CronMetric = 'deadline' | 'missed' | 'lastReport' | 'lastSuccess'
 /** The samples of these metrics (series.ts), whose values are times in seconds, and when they belong to the job. */
 export type CronSamples = Readonly<Record<CronMetric, Runs> & { owned: HalfOpenRange }>
 export type CronRun = Readonly<{ atMs: number; result: keyof CronRuns }>
@@ -18,13 +18,15 @@ export function cronRunsOf(samples: readonly CronSamples[]): CronRun[] {
   const reports = lastSeenByValue(samples, 'lastReport')
     .keys()
     .map((atMs): CronRun => ({ atMs, result: successes.has(atMs) ? 'onTime' : 'failed' }))
-  const missed = lastSeenByValue(samples, 'deadline')
+  const passed = lastSeenByValue(samples, 'deadline')
     .entries()
     .filter(([deadlineMs, seenMs]) => seenMs > deadlineMs)
-    .map(([atMs]): CronRun => ({ atMs, result: 'late' }))
+    .map(([deadlineMs]) => deadlineMs)
+  const missedMs = new Set([...passed, ...lastSeenByValue(samples, 'missed').keys()])
+  const missed = Array.from(missedMs, (atMs): CronRun => ({ atMs, result: 'late' }))
 
   const events = [...missed, ...reports].sort((a, b) => a.atMs - b.atMs)
-  return events.filter((_, i) => events[i - 1]?.result !== 'late')
+  return events.filter(({ result }, i) => result === 'late' || events[i - 1]?.result !== 'late')
 }
 
 /** For each value of a metric, in ms: the time of the last check that has seen it. */

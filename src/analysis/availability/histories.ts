@@ -85,9 +85,9 @@ export async function* readHistories(
 }
 
 function metricsOf({ kind }: Target): string[] {
-  const { up, probe, interval, deadline, lastReport, lastSuccess } = availabilityMetrics
+  const { up, probe, interval, deadline, missed, lastReport, lastSuccess } = availabilityMetrics
   if (isScraped(kind)) return [up, interval]
-  return kind === 'cron' ? [probe, interval, deadline, lastReport, lastSuccess] : [probe, interval]
+  return kind === 'cron' ? [probe, interval, deadline, missed, lastReport, lastSuccess] : [probe, interval]
 }
 
 /** Null if there are more than `runsMax`. The targets must need the same metrics. */
@@ -147,6 +147,7 @@ function cronRunsIn(
 ): CronRun[] {
   const samples = target.series.map((series) => ({
     deadline: runsOf(availabilityMetrics.deadline, series.labels),
+    missed: runsOf(availabilityMetrics.missed, series.labels),
     lastReport: runsOf(availabilityMetrics.lastReport, series.labels),
     lastSuccess: runsOf(availabilityMetrics.lastSuccess, series.labels),
     owned: series,

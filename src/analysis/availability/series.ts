@@ -13,8 +13,9 @@ export const availabilityMetrics = {
   scrapeCause: targetMetrics.cause,
   interval: targetMetrics.interval,
   formerName: targetMetrics.formerName,
-  /** These three tell the runs of a cron job. */
+  /** These four tell the runs of a cron job. */
   deadline: checkMetrics.deadline,
+  missed: checkMetrics.missed,
   lastReport: checkMetrics.lastReport,
   lastSuccess: checkMetrics.lastSuccess,
 } as const

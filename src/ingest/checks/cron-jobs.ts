@@ -5,6 +5,7 @@ import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { printIsoSeconds } from '../../core/base/time/text.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { cronDeadline, extensionMsMax, type CronDeadline, type Downtime, type WaitStart } from './cron-deadline.ts'
+import { lastDueMs } from './cron-runs.ts'
 import { describeTiming, optionsOfTiming, parseTiming, type TimingOptions } from './cron-timing.ts'
 import type { CronCheck } from './definition.ts'
 import { down, up, type CheckMetric, type CheckResult, type Verdict } from './result.ts'
@@ -89,6 +90,7 @@ export class CronJobs {
   }
 
   judge(job: CronCheck): CheckResult {
+    const nowMs = this.#deps.nowMs()
     const record = this.#recordOf(job)
     const { lastReport, lastSuccess } = record
     const last = this.#waitStartOf(record)
@@ -100,9 +102,13 @@ export class CronJobs {
       [checkMetrics.deadline, deadlineMs / 1000],
       [checkMetrics.postponed, deadlineMs > usualMs ? (deadlineMs - usualMs) / 1000 : 0],
     ]
+    if (nowMs > deadlineMs) {
+      const missedMs = lastDueMs(job.timing, usualMs - job.graceMs, nowMs - job.graceMs) + job.graceMs
+      metrics.push([checkMetrics.missed, Math.max(missedMs, deadlineMs) / 1000])
+    }
     if (lastReport !== null) metrics.push([checkMetrics.lastReport, lastReport.atMs / 1000])
     if (lastSuccess !== null) metrics.push([checkMetrics.lastSuccess, lastSuccess.atMs / 1000])
-    return { ...verdictOf(job, record, deadline, this.#deps.nowMs()), metrics }
+    return { ...verdictOf(job, record, deadline, nowMs), metrics }
   }
 
   #waitStartOf({ id, sinceMs, lastReport, timing }: CronRecord): WaitStart {

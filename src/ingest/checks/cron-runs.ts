@@ -17,13 +17,33 @@ const runMsMax = hourMs
 
 const serverZone: TimeZone = (ms) => ({ seconds: localOffsetMinutes(ms) * 60, name: '' })
 
+const zoneOf = ({ timezone }: CronTiming): TimeZone =>
+  timezone === '' ? serverZone : (timeZone(timezone) ?? serverZone)
+
 /** When the run is due that follows a report at this time; Infinity if there is none. */
 export function nextDueMs(timing: CronTiming, reportMs: number): number {
-  const zone = timing.timezone === '' ? serverZone : (timeZone(timing.timezone) ?? serverZone)
+  const zone = zoneOf(timing)
   if (timing.kind === 'interval') return endOfIntervalMs(timing.everyMs, zone, reportMs)
 
   const expression = expressionOf(timing)
   return nextStartMs(expression, zone, reportMs + earlyMs(expression.distances().shortestMs))
+}
+
+/** When the last run before `beforeMs` was due, if none has reported since the one at `dueMs`, which is earlier. */
+export function lastDueMs(timing: CronTiming, dueMs: number, beforeMs: number): number {
+  if (timing.kind === 'interval') return dueMs + (Math.ceil((beforeMs - dueMs) / timing.everyMs) - 1) * timing.everyMs
+
+  // A binary search, because a job may have missed any number of runs
+  const expression = expressionOf(timing)
+  const zone = zoneOf(timing)
+  let lastMs = dueMs
+  for (let endMs = beforeMs; nextStartMs(expression, zone, lastMs) < beforeMs;) {
+    const middleMs = Math.floor((lastMs + endMs) / 2)
+    const startMs = nextStartMs(expression, zone, middleMs)
+    if (startMs < beforeMs) lastMs = startMs
+    else endMs = middleMs
+  }
+  return lastMs
 }
 
 /** How long before the start of a run a report counts for that run. */

@@ -51,6 +51,7 @@ export const checkMetricHelp = {
   [checkMetrics.cause]: 'Why the check fails or cannot run.',
   [checkMetrics.deadline]: 'When the cron job counts as late.',
   [checkMetrics.postponed]: 'How much later the deadline is because the server was down.',
+  [checkMetrics.missed]: 'The deadline of the newest run that the late cron job has not reported.',
   [checkMetrics.lastReport]: 'When the cron job has last reported.',
   [checkMetrics.lastSuccess]: 'When the cron job has last reported success.',
 } as const

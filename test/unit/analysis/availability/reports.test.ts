@@ -191,7 +191,7 @@ it('takes the budget from the 30 days before the end of the period', async () =>
 })
 
 it('counts the runs of a cron job', async () => {
-  // It is due every 100 minutes, with a grace of 10. The third run fails, the fourth is late, and the fifth is missing
+  // It is due every 100 minutes, with a grace of 10. The third run fails, the fourth is late, and two more are missing
   const reportsAt = [5, 105, 205, 350]
   const last =
     (times: number[], offset = 0) =>
@@ -203,12 +203,13 @@ it('counts the runs of a cron job', async () => {
     series('promhive_check_last_report_timestamp_seconds', job, 5, now, last(reportsAt)),
     series('promhive_check_last_success_timestamp_seconds', job, 5, now, last([5, 105, 350])),
     series('promhive_check_deadline_timestamp_seconds', job, 5, now, last(reportsAt, 110)),
+    series('promhive_check_missed_deadline_timestamp_seconds', job, 461, now, last([460, 560])),
   ]
   const { report } = await reportsOf(stored, [configured(job, { kind: 'cron' })]).report(
     { period: { days: 1 } },
     caller,
   )
-  expect(report.targets[0].runs!.total).toEqual({ onTime: 2, late: 2, failed: 1 })
+  expect(report.targets[0].runs!.total).toEqual({ onTime: 2, late: 3, failed: 1 })
 })
 
 it('gives each outage its causes and the incident of its alert', async () => {

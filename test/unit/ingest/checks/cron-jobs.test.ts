@@ -144,6 +144,19 @@ const scheduled = (schedule: string, timezone = 'UTC') =>
   parseCheck('cron://backup', { schedule, timezone, grace: '1h', tokenHash: job.tokenHash }).value
 const everyHour = parseCheck('cron://backup', { every: '1h', grace: '1h', tokenHash: job.tokenHash }).value
 
+// prettier-ignore
+it.each([
+  ['an interval', job, [26, 27, 50, 51, 2_427], [undefined, 26, 26, 50, 2_426]],
+  // Hour 0 is a Thursday
+  ['working days', scheduled('0 4 * * 1-5'), [5, 6, 30, 100, 102, 8_742], [undefined, 5, 29, 29, 101, 8_741]],
+  ['each minute', scheduled('* * * * *'), [1, 9_000.001], [undefined, 9_000]],
+])('names the newest deadline that a silent job has missed, for %s', (_, check, hours, missedHours) => {
+  const { at } = nodeOf()
+  at(0).report(check, 0)
+  const missed = hours.map((hour) => new Map(at(hour).judge(check).metrics).get(checkMetrics.missed))
+  expect(missed).toEqual(missedHours.map((hour) => hour && hour * 3_600))
+})
+
 function deadlineHour(jobs: CronJobs, check): number {
   jobs.noteTiming(check)
   return new Map(jobs.judge(check).metrics).get(checkMetrics.deadline) / 3_600
