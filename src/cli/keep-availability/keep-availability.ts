@@ -9,7 +9,7 @@ import { dayMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { findOwnSocket } from '../backup/back-up.ts'
 import { defaultUrl } from '../init/local-service.ts'
-import { ApiClient, type ApiServer } from '../tool/api-client.ts'
+import { ApiClient, explainMissingRoute, type ApiServer } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 
@@ -22,6 +22,7 @@ export async function keepAvailability(flags: KeepFlags, io: ToolIo): Promise<vo
   const client = new ApiClient(await findServer(flags, io), toolPorts.http, io)
   const { data } = await client
     .request('POST', keptAvailabilityPath, [['keep', String(flags.off !== true)]])
+    .catch(explainMissingRoute)
     .finally(() => client.close())
   const { isOn, timeMs, limits } = data as KeptAvailability
 

@@ -11,7 +11,7 @@ import { csvText } from '../../../protocols/http/csv.ts'
 import { objectivesPath, type ObjectiveList } from '../../../protocols/http/availability/objectives.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { machineZoneName } from '../../core/base/time/zone-names.ts'
-import { ApiClient } from '../tool/api-client.ts'
+import { ApiClient, explainMissingRoute } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { notesOf, outageTable, reportTable, requestTable } from './tables.ts'
@@ -90,7 +90,8 @@ async function request<T>(path: string, targets: readonly string[], flags: Repor
 /** The messages of these routes are written for users, and need no type of error before them. */
 function throwServerMessage(thrown: unknown): never {
   const message = thrown instanceof PromhiveError ? thrown.detail['error'] : undefined
-  throw typeof message === 'string' ? new PromhiveError('UNAVAILABLE', message) : thrown
+  if (typeof message === 'string') throw new PromhiveError('UNAVAILABLE', message)
+  return explainMissingRoute(thrown)
 }
 
 const jsonText = (data: unknown): string => `${JSON.stringify(data, null, 2)}\n`

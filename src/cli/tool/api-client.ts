@@ -156,6 +156,13 @@ function decodeResponse(response: HttpResponse): ApiResponse {
   return { data: json.data, warnings: Array.isArray(json.warnings) ? json.warnings.map(String) : [] }
 }
 
+/** For routes that release 0.11 lacks. An upgrade of the program leaves its server running until a restart. */
+export function explainMissingRoute(thrown: unknown): never {
+  if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
+  const advice = 'Check --url, or upgrade the server and restart it'
+  throw new PromhiveError('UNAVAILABLE', `the server does not know this request (status 404). ${advice}`)
+}
+
 /** Adds a missing scheme, and the login for the service on this machine unless another is given. */
 export function withServerDefaults(server: GivenServer, io: Pick<CheckIo, 'readFile'>): GivenServer {
   const url = server.url.includes('://') ? server.url : `http://${server.url}`

@@ -62,6 +62,8 @@ async function previewServerRules(client: ApiClient): Promise<PreviewWithNotes> 
     ),
     ...holds.map(({ why }) => `Samples stay although their time has passed: ${oneLine(why)}.`),
   ]
+  if (retention.availabilityMs !== undefined)
+    notes.push(`The series of availability are kept for ${printDuration(retention.availabilityMs)}.`)
   if (rulesStatus === null) notes.push('The server has no retention rules. To try some, name their file.')
 
   const preview = { nowMs, problems: [], warnings, generalMs: retention.timeMs, rules, forecast, presentForecast: null }
