@@ -1,7 +1,16 @@
 # What each part may import besides itself. The longest matching path counts; test/tidy/imports.test.ts checks it.
 discovery: [src/core]
 relabel: [src/core/base, src/core/model]
-scrape: [src/core/base, src/core/model, src/core/ports, protocols/exposition, src/ingest/relabel, src/ingest/checks]
+scrape:
+  [
+    src/core/base,
+    src/core/model,
+    src/core/ports,
+    protocols/exposition,
+    protocols/http/targets/changed-targets.ts,
+    src/ingest/relabel,
+    src/ingest/checks,
+  ]
 pushgateway:
   [
     src/core/base,

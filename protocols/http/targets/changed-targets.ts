@@ -3,6 +3,9 @@
 
 export const changedTargetsPath = 'api/promhive/changed_targets'
 
+/** Until when a renamed target had the labels `former_job` and `former_instance`. */
+export const formerNameMetric = 'promhive_target_former_name_timestamp_seconds'
+
 /** The labels that identify the series of a target. `machine` is '' if it has none. */
 export type TargetName = Readonly<{ job: string; instance: string; machine: string }>
 

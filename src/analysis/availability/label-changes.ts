@@ -47,7 +47,8 @@ export async function joinLabelChanges(
 
 /** Whether `later` takes over at the end of `earlier`, outlasts it, and has not run beside it before. */
 function continues(later: KnownTimes, earlier: KnownTimes): boolean {
-  const [first, last] = [earlier[0], earlier.at(-1)]
+  const first = earlier[0]
+  const last = earlier.at(-1)
   if (first === undefined || last === undefined) return false
 
   // It may have ended as `earlier` began, if a change was taken back

@@ -1,5 +1,6 @@
 // The series from which availability is computed. Retention rules keep exactly these for long.
 import { checkMetrics } from '../../../protocols/http/checks.ts'
+import { formerNameMetric } from '../../../protocols/http/targets/changed-targets.ts'
 import { targetMetrics } from '../../core/model/targets/target-series.ts'
 
 export const availabilityMetrics = {
@@ -12,7 +13,7 @@ export const availabilityMetrics = {
   checkCause: checkMetrics.cause,
   scrapeCause: targetMetrics.cause,
   interval: targetMetrics.interval,
-  formerName: targetMetrics.formerName,
+  formerName: formerNameMetric,
   /** These four tell the runs of a cron job. */
   deadline: checkMetrics.deadline,
   missed: checkMetrics.missed,

@@ -1,4 +1,5 @@
 // The series in which a scrape reports what Prometheus does not: why it has failed, and the settings of its target.
+import { formerNameMetric } from '../../../protocols/http/targets/changed-targets.ts'
 import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import {
@@ -40,7 +41,7 @@ function samplesOf({ target, jobIntervalMs, cause, isWanted }: ScrapeDetails): S
   for (const [index, { job, instance, untilMs }] of formerNamesOf(allLabels).entries()) {
     // The changes are numbered, because a target may have had one name twice
     const former = labelsFromObject({ change: String(index + 1), former_instance: instance, former_job: job })
-    add(targetMetrics.formerName, untilMs / 1000, mergeLabels(labels, former))
+    add(formerNameMetric, untilMs / 1000, mergeLabels(labels, former))
   }
 
   const hasLongInterval = intervalMs > jobIntervalMs || intervalMs >= longIntervalMs

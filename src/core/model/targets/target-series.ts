@@ -8,8 +8,6 @@ export const targetMetrics = {
   info: 'promhive_target_info',
   /** How often the target is scraped or checked, which tells reports of availability how long a result holds. */
   interval: 'promhive_target_interval_seconds',
-  /** Until when a renamed target had the labels `former_job` and `former_instance`. */
-  formerName: 'promhive_target_former_name_timestamp_seconds',
   // The thresholds, which also have `thresholdLabel`
   slowAbove: 'promhive_target_slow_above_seconds',
   diskPercent: 'promhive_target_disk_threshold_ratio',

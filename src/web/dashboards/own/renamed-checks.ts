@@ -1,7 +1,6 @@
 // Expressions that show the earlier series of a renamed check under its present name. A check reports each of its
 // former names, with the time until which it had it. Another check may have taken that name since.
-import { renameDelayMs } from '../../../../protocols/http/targets/changed-targets.ts'
-import { targetMetrics } from '../../../core/model/targets/target-series.ts'
+import { formerNameMetric, renameDelayMs } from '../../../../protocols/http/targets/changed-targets.ts'
 
 /** Returns an expression over the series that these matchers select. */
 type Expression = (selector: string) => string
@@ -16,8 +15,8 @@ export const chosenChecks = '{instance=~"$instance"}'
 
 /** These keep a query from reading all checks in order to find the few that were renamed. */
 export const renameVariables = [
-  { name: 'former', label: 'Former names', query: `label_values(${targetMetrics.formerName}, former_instance)` },
-  { name: 'renamed', label: 'Renamed checks', query: `label_values(${targetMetrics.formerName}, instance)` },
+  { name: 'former', label: 'Former names', query: `label_values(${formerNameMetric}, former_instance)` },
+  { name: 'renamed', label: 'Renamed checks', query: `label_values(${formerNameMetric}, instance)` },
 ].map((variable) => ({ ...variable, isHidden: true }))
 
 /** `end()` would be the start of the last step, and miss a rename since then. */
@@ -27,7 +26,7 @@ const formerLabels = 'former_job, former_instance'
 
 /** For each name that was given up after the window of a step began, the check that had it then. */
 const ownersIn = (windowMs: string): string =>
-  `bottomk by (${formerLabels}) (1, ${targetMetrics.formerName} ${atEnd} > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
+  `bottomk by (${formerLabels}) (1, ${formerNameMetric} ${atEnd} > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
 
 const withFormerLabels = (expr: string): string =>
   `label_replace(label_replace(${expr}, "former_job", "$1", "job", "(.*)"), "former_instance", "$1", "instance", "(.*)")`
@@ -46,7 +45,7 @@ export function acrossRenames(
     withFormerLabels(`${aggregation} without (machine, team) (${expression(selector)})`)
   const earlier =
     `${resultsOf('{instance=~"$former"}')} + on (${formerLabels}) group_left (job, instance) 0 * ${owners}` +
-    ` and on (job, instance) ${targetMetrics.formerName}${chosenChecks} ${atEnd}`
+    ` and on (job, instance) ${formerNameMetric}${chosenChecks} ${atEnd}`
   const own = `${resultsOf(chosen)} unless on (${formerLabels}) ${owners}`
   return `${aggregation} without (${formerLabels}) (${earlier} or ${own})`
 }
