@@ -8,9 +8,9 @@
 //   may fire   ..  .......                  .....  .....   ......   not while it is unknown whether one will
 //
 // Inhibition in the Alertmanager would be simpler. But it ends with the outage, whose failures stay in the windows.
-import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { objectiveMetrics } from '../../../protocols/http/availability/objectives.ts'
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
+import { formerNameMetric } from '../../../protocols/http/targets/changed-targets.ts'
 import { dayMs, minuteMs } from '../../core/base/time/units.ts'
 import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { infoLabels, severityTemplate } from '../../core/model/targets/target-series.ts'
@@ -60,7 +60,7 @@ function unlessUnderFormerName(starts: string, stepMs: number): string {
   const earliest = `min without (${changed}, ${alertLabels}) (${asFormer(asFormer(starts, 'job'), 'instance')})`
   // A later alert is that of another target, which has taken the name
   const changedSince =
-    `last_over_time(${checkMetrics.formerName}[${range(stepMs)}]) + ${lagMs / 1000}\n` +
+    `last_over_time(${formerNameMetric}[${range(stepMs)}]) + ${lagMs / 1000}\n` +
     `>= ignoring (${changed}, change) group_left () ${earliest}`
   return `unless ignoring (${formerLabels}) ${bracketed(changedSince)}`
 }

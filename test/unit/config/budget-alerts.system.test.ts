@@ -1,7 +1,6 @@
 // Which messages a check with an objective sends for generated histories. LONG=1 runs all of them.
 import { expect, it } from 'vitest'
 import { formerNamesLabel } from '../../../src/core/model/targets/setting-labels.ts'
-import { printFormerNames } from '../../../src/ingest/checks/former-name-metrics.ts'
 import { printObjectiveMetrics } from '../../../src/ingest/checks/objective-metrics.ts'
 import { printCheckMetrics } from '../../../src/ingest/checks/result.ts'
 import { isLong } from '../../support/long-tests.ts'
@@ -151,19 +150,15 @@ it.runIf(isLong)('the budget pages for a long outage if no other rule does, and 
 it('a new name or team during an outage does not page for the budget, but later failures do', async () => {
   const changes = { renamed: { instance: 'new' }, moved: { team: 'other' } }
   const history = down(14) + well(3) + `x${well(1.75)}`.repeat(4)
-  const formerNames = {}
   const targets = { new: targetOf('unused', { history: '', pages: [], labels: { instance: 'unused' } }) }
-  for (const name in changes) {
-    const { respond, labels } = targetOf(name, { history, pages: [] })
-    targets[name] = { labels, respond: (index) => respond(index) + printFormerNames(formerNames[name] ?? []) }
-  }
+  for (const name in changes) targets[name] = targetOf(name, { history, pages: [] })
   const server = watch(targets, { rules: ['SiteDown', fast, slow] })
   await server.begin(60)
   await server.pass(7 * 60)
 
   for (const [name, change] of Object.entries(changes)) {
-    formerNames[name] = [{ job: 'node', instance: name, machine: '', team: name, untilMs: server.world.clock.nowMs() }]
-    Object.assign(targets[name].labels, change, { [formerNamesLabel]: JSON.stringify(formerNames[name]) })
+    const formerNames = [{ job: 'node', instance: name, machine: '', team: name, untilMs: server.world.clock.nowMs() }]
+    Object.assign(targets[name].labels, change, { [formerNamesLabel]: JSON.stringify(formerNames) })
   }
   server.install()
   const pagesOf = (name: string) =>
