@@ -57,7 +57,8 @@ describe.each(shapes)('%s', (_, count) => {
     )
     const weak = changes.filter(
       ({ right, path }) =>
-        !['ingest', 'write', 'silence', 'edit', 'configure', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
+        !['ingest', 'write', 'silence', 'annotate', 'edit', 'configure', 'admin'].includes(right) &&
+        !path.startsWith('/api/grpc.'),
     )
     expect(weak.map(({ path }) => path)).toEqual([])
     const open = guardedRoutes.filter(({ right, method }) => right === 'none' && method !== 'OPTIONS')

@@ -347,7 +347,10 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     const fields = page
       .locator(`main ${form}`)
       .locator(':is(input:not([type=file], [aria-hidden]), textarea, select, [contenteditable]):visible')
-    const values = () => fields.evaluateAll((all) => all.map((one) => one.value ?? one.innerText))
+    const values = () =>
+      fields.evaluateAll((all) =>
+        all.map((one) => (one.type === 'checkbox' ? one.checked : (one.value ?? one.innerText))),
+      )
     const show = async () => {
       if (button !== '') await click(button)
       await fields.first().waitFor()
@@ -358,9 +361,10 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await show()
     for (let i = 0; i < (await fields.count()); i++) {
       const field = fields.nth(i)
-      await ((await field.evaluate((one) => one.tagName)) === 'SELECT'
-        ? field.selectOption({ index: 1 })
-        : field.fill(`${30 + i}m`))
+      const type = await field.evaluate((one) => one.type)
+      if (type === 'select-one') await field.selectOption({ index: 1 })
+      else if (type === 'checkbox') await field.check()
+      else await field.fill(`${30 + i}m`)
     }
     const typed = await values()
     expect(typed.join()).toMatch(/3\dm/)
