@@ -12,7 +12,7 @@ import type { Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
 import { within, type Clock } from '../../core/ports/clock.ts'
-import { covers } from '../availability/maintenance/coverage.ts'
+import { covers, outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { MaintenanceWindow, MaintenanceWindows } from '../availability/maintenance/window.ts'
 import { availabilityMetrics } from '../availability/series.ts'
 import { isScraped } from '../availability/targets.ts'
@@ -24,11 +24,20 @@ import { currentMs, type PublicMaintenance, type PublicStatus } from './public-s
 import type { ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
 import type { PageSettings } from './settings.ts'
-import { checkStatus, outageAlerts, resultsRangeMs, serviceState, type CheckStatus, type Results } from './states.ts'
+import {
+  checkStatus,
+  outageAlerts,
+  resultsRangeMs,
+  serviceState,
+  type CheckStatus,
+  type ExporterSignal,
+  type Results,
+} from './states.ts'
 
 export type Sources = Readonly<{
   targets: () => TargetLookup
   kindOf: (target: KnownTarget) => ReportedKind
+  exporterSignals: readonly ExporterSignal[]
   /** Those of all nodes. */
   ruleGroups: () => Promise<readonly RuleGroupStatus[]>
   samples: (
@@ -139,25 +148,30 @@ export class Observer {
   async #read(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
     const nowMs = Math.floor(this.#clock.nowMs())
     const startMs = nowMs - largest(targets.map(resultsRangeMs))
+    const { exporterSignals } = this.#sources
     const [groups, allSeries] = await Promise.all([
       this.#sources.ruleGroups(),
-      this.#sources.samples(resultMatchers(targets), startMs, nowMs),
+      this.#sources.samples(resultMatchers(targets, exporterSignals), startMs, nowMs),
     ])
-    const alertOf = outageAlerts(groups)
+    const alertOf = outageAlerts(groups, exporterSignals)
     const seriesByTarget = Map.groupBy(allSeries, (series) => keyOf(nameOf(series)))
 
     const statuses = new Map<string, CheckStatus>()
     for (const target of targets) {
       const key = keyOf(nameOf(target))
-      const { probe = [], up = [] } = Object.groupBy(seriesByTarget.get(key) ?? [], ({ labels }) =>
-        metricName(labels) === availabilityMetrics.probe ? 'probe' : 'up',
-      )
+      const byMetric = Map.groupBy(seriesByTarget.get(key) ?? [], ({ labels }) => metricName(labels))
+      const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
+        const alert = alertOf(nameOf(target), alertNames)
+        const facts = { target, alert, series: byMetric.get(metric) ?? [], wasDown: this.#downKeys.has(key) }
+        return checkStatus(facts, nowMs)
+      }
+
       // A scrape that returns the result of a probe succeeds even if the probe fails
-      const kind = isScraped(target.kind) && probe.length > 0 ? 'probe' : target.kind
-      const series = isScraped(kind) ? up : probe
-      const alert = alertOf(nameOf(target), kind)
-      const facts = { target, alert, series, wasDown: this.#downKeys.has(key) }
-      statuses.set(key, checkStatus(facts, nowMs))
+      const kind = isScraped(target.kind) && byMetric.has(availabilityMetrics.probe) ? 'probe' : target.kind
+      const status = statusBy(availabilityMetrics[isScraped(kind) ? 'up' : 'probe'], outageAlertNames[kind])
+      // So does the scrape of an exporter whose program is down
+      const isProgramDown = exporterSignals.some(({ metric, alert }) => statusBy(metric, [alert]).state === 'down')
+      statuses.set(key, isProgramDown ? { ...status, state: 'down' } : status)
     }
     this.#downKeys = new Set([...statuses].filter(([, { state }]) => state === 'down').map(([key]) => key))
     return statuses
@@ -165,11 +179,15 @@ export class Observer {
 }
 
 /** They may select a few more series than the targets have, but need only one read. */
-function resultMatchers(targets: readonly LiveTarget[]): Matcher[] {
+function resultMatchers(targets: readonly LiveTarget[], signals: readonly ExporterSignal[]): Matcher[] {
   const anyOf = (label: string, valueOf: (target: LiveTarget) => string): Matcher =>
     matcherOfValues(label, [...new Set(targets.map(valueOf))])
   return [
-    matcherOfValues(metricNameLabel, [availabilityMetrics.probe, availabilityMetrics.up]),
+    matcherOfValues(metricNameLabel, [
+      availabilityMetrics.probe,
+      availabilityMetrics.up,
+      ...signals.map(({ metric }) => metric),
+    ]),
     anyOf('job', (target) => nameOf(target).job),
     anyOf('instance', (target) => nameOf(target).instance),
   ]

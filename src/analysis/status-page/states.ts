@@ -3,7 +3,6 @@
 // A check is down while the alert for its outage fires. Rules know nothing of silences and acknowledgements, so these
 // make no difference. If no rule reports a check that keeps failing, the samples alone make it down.
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
 import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
@@ -17,6 +16,9 @@ export type AlertState = 'pending' | 'firing'
 
 /** The samples of one series that is 1 for a success. NaN marks its end. */
 export type Results = Readonly<{ times: Float64Array; values: Float64Array }>
+
+/** A metric that is 0 while an exporter cannot reach its program, such as `pg_up`, and the built-in alert for that. */
+export type ExporterSignal = Readonly<{ metric: string; alert: string }>
 
 export type CheckFacts = Readonly<{
   target: Pick<KnownTarget, 'intervalMs' | 'timeoutMs'>
@@ -33,7 +35,6 @@ export type CheckStatus = Readonly<{ state: CheckState; checkedMs: number | null
 const unreportedMsMax = 5 * minuteMs
 /** Covers a restart, and the move of a target to another node. */
 const lateResultMs = 30_000
-const builtInNames = new Set(Object.values(outageAlertNames).flat())
 
 const resultLifetimeMs = ({ intervalMs, timeoutMs }: CheckFacts['target']): number =>
   2 * intervalMs + timeoutMs + lateResultMs
@@ -41,10 +42,15 @@ const resultLifetimeMs = ({ intervalMs, timeoutMs }: CheckFacts['target']): numb
 /** How far back `checkStatus` needs samples. */
 export const resultsRangeMs = (target: CheckFacts['target']): number => unreportedMsMax + 2 * resultLifetimeMs(target)
 
-/** Returns a function that gives the state of the alert for a target's outage. */
+/**
+ * Returns a function that gives the state of the alert for a target's outage. Of the built-in alerts, it considers
+ * those with the given names.
+ */
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
-): (name: CheckName, kind: ReportedKind) => AlertState | undefined {
+  signals: readonly ExporterSignal[],
+): (name: CheckName, alertNames: readonly string[]) => AlertState | undefined {
+  const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
   const trustedGroups = groups.filter(({ pausedUntilMs, owner = [] }) => !pausedUntilMs && owner.length === 0)
   const rules = trustedGroups.flatMap((group) => group.rules).filter((rule) => rule.kind === 'alerting')
@@ -55,10 +61,10 @@ export function outageAlerts(
     .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert })))
   const byTarget = Map.groupBy(alerts, ({ alert }) => keyOf(nameOf(alert)))
 
-  return (name, kind) => {
+  return (name, alertNames) => {
     // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
     const own = (byTarget.get(keyOf(name)) ?? []).filter(
-      ({ rule }) => !builtInNames.has(rule.name) || outageAlertNames[kind].includes(rule.name),
+      ({ rule }) => !builtInNames.has(rule.name) || alertNames.includes(rule.name),
     )
     if (own.some(({ alert }) => alert.state === 'firing')) return 'firing'
     // The alert of a rule that fails would stay pending for ever

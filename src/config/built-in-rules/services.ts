@@ -38,11 +38,14 @@ export function rulesOfServices(settings: RuleSettings): BuiltInRule[] {
   })
 }
 
-function serviceDown({ name }: Service, upMetric: string, settings: RuleSettings): Omit<BuiltInRule, 'group'> {
+export const downAlertOf = ({ name }: Service): string => `${name[0]!.toUpperCase()}${name.slice(1)}Down`
+
+function serviceDown(service: Service, upMetric: string, settings: RuleSettings): Omit<BuiltInRule, 'group'> {
+  const { name } = service
   const signal: Signal = { selector: upMetric, failure: 0 }
   const outage = outageRule(signal, settings, { [ruleAnnotations.unknownWhile]: 'up == 0' })
   return {
-    name: `${name[0]!.toUpperCase()}${name.slice(1)}Down`,
+    name: downAlertOf(service),
     expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric, { hasOwnLabels: true }),
     ...outage,
     forMs: 2 * minuteMs,

@@ -2,6 +2,8 @@
 import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
 import { kindOfCheck } from '../../analysis/availability/targets.ts'
 import type { Sources } from '../../analysis/status-page/observer.ts'
+import { services } from '../../config/built-in-rules/service-files.ts'
+import { downAlertOf } from '../../config/built-in-rules/services.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { isProbeUrl } from '../../core/model/net/url.ts'
@@ -22,6 +24,9 @@ export function sourcesOf({ roles, backend: { rules, series }, maintenance }: St
   return {
     targets: () => roles().targets,
     kindOf,
+    exporterSignals: services().flatMap((service) =>
+      service.up === undefined ? [] : { metric: service.up, alert: downAlertOf(service) },
+    ),
     ruleGroups: () => rules.groups(),
     samples(matchers, startMs, endMs) {
       const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true, partialResponse: true }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { outageAlertNames } from '../../../../src/analysis/availability/maintenance/coverage.ts'
 import { checkStatus, outageAlerts, serviceState } from '../../../../src/analysis/status-page/states.ts'
 
 const target = { intervalMs: 60_000, timeoutMs: 10_000 }
@@ -38,9 +39,12 @@ it.each([
   ['SiteDown', {}, { pausedUntilMs: 1 }, undefined],
 ])('the alert %s with %j in a group with %j is %s for a probe', (name, rule, group, expected) => {
   const alerts = [{ labels: ['instance', 'shop', 'job', 'sites'], state: 'firing' }]
-  const alertOf = outageAlerts([{ ...group, rules: [{ kind: 'alerting', name, annotations: [], alerts, ...rule }] }])
-  expect(alertOf({ job: 'sites', instance: 'shop' }, 'probe')).toBe(expected)
-  expect(alertOf({ job: 'other', instance: 'shop' }, 'probe')).toBeUndefined()
+  const alertOf = outageAlerts(
+    [{ ...group, rules: [{ kind: 'alerting', name, annotations: [], alerts, ...rule }] }],
+    [],
+  )
+  expect(alertOf({ job: 'sites', instance: 'shop' }, outageAlertNames.probe)).toBe(expected)
+  expect(alertOf({ job: 'other', instance: 'shop' }, outageAlertNames.probe)).toBeUndefined()
 })
 
 it.each([
