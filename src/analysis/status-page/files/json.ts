@@ -19,13 +19,13 @@ function availability({ dataStartMs, total, runs, days }: PublicHistory): object
   }
 }
 
-/** Whether a published file still shows the state of a service. False for a damaged one. */
-export function showsStates(json: string, nowMs: number): boolean {
+/** Until when a published file shows the state of a service; 0 if it shows none, or is damaged. */
+export function showsStatesUntilMs(json: string): number {
   try {
     const { expiresAt, services } = JSON.parse(json) as { expiresAt: string; services: { state: string }[] }
-    return Date.parse(expiresAt) > nowMs && services.some(({ state }) => state !== 'unknown')
+    return services.some(({ state }) => state !== 'unknown') ? Date.parse(expiresAt) || 0 : 0
   } catch {
-    return false
+    return 0
   }
 }
 

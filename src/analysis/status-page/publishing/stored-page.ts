@@ -5,7 +5,7 @@
 // The list's first line is the mark of the server whose page it is (ownership.ts).
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
-import { showsStates } from '../files/json.ts'
+import { showsStatesUntilMs } from '../files/json.ts'
 import { isPageFileName, jsonFile } from '../files/names.ts'
 import type { PageFile } from '../files/page-files.ts'
 import type { Destination } from './destination.ts'
@@ -47,9 +47,11 @@ export class StoredPage implements Destination {
     if (list === null) return this.#saveList(await this.#newList())
     if (this.#isOurs(list)) return this.#saveList(list)
 
-    if (showsStates((await this.#folder.read(jsonFile)) ?? '', this.#clock.nowMs()))
+    const untilMs = showsStatesUntilMs((await this.#folder.read(jsonFile)) ?? '')
+    if (untilMs > this.#clock.nowMs())
       throw this.#refusal(
-        'another server publishes there. Stop it, and repeat this when its page has no current status',
+        'it has the current page of another server. Stop that server, and repeat this. ' +
+          `If it has crashed, wait ${Math.ceil((untilMs - this.#clock.nowMs()) / 1000)} s until its page expires`,
       )
     this.#written.clear()
     await this.#saveList({ mark: this.#ownership.take(), names: list.names })
@@ -61,12 +63,13 @@ export class StoredPage implements Destination {
 
     const names = files.map(({ name }) => name)
     const newNames = names.filter((name) => !owned.includes(name))
-    const existing = newNames.length === 0 ? [] : await folder.list()
+    const existing = await folder.list()
     const taken = newNames.filter((name) => existing.includes(name))
     const ours = [...owned, ...newNames.filter((name) => !taken.includes(name))]
     if (ours.length > owned.length) await this.#saveList({ mark, names: ours })
 
-    for (const name of newNames) this.#written.delete(name)
+    // Somebody may have deleted files
+    for (const name of names) if (!existing.includes(name)) this.#written.delete(name)
     for (const file of files) {
       if (taken.includes(file.name) || this.#written.get(file.name) === file.text) continue
       // A write that fails may have taken effect

@@ -105,6 +105,14 @@ it('removes its own files and no others, also if it was down when the page was t
   expect(utf8Text(world.disk.read('/www/api.svg'))).toBe('theirs')
 })
 
+it('writes deleted files again, even those that have not changed', async () => {
+  const world = newWorld()
+  await world.start()
+  for (const name of pageNames.slice(1)) world.disk.remove(`/www/${name}`)
+  await world.clock.advance(60_000)
+  expect(world.disk.list('/www')).toEqual(pageNames)
+})
+
 it('a directory with other files is refused, and the page stays where it was', async () => {
   const world = newWorld()
   const publisher = await world.start()
@@ -141,7 +149,7 @@ it("a restored copy neither replaces nor removes the original's page, and does n
   const original = await world.start()
   const copy = await world.start(0, '/restored')
   expect(copy.used[0].problem).toContain('run `promhive status-page publish --directory=/www`')
-  await expect(copy.tryAndSave({ directory: '/www' }, expect.unreachable)).rejects.toThrow('another server publishes')
+  await expect(copy.tryAndSave({ directory: '/www' }, expect.unreachable)).rejects.toThrow('crashed, wait 300 s')
   await copy.stop()
 
   world.turnedOff = ['/staging']
