@@ -68,6 +68,7 @@ export class Observer {
   readonly #sources: Sources
   readonly #histories: Histories
   readonly #clock: Clock
+  readonly #observedSinceMs: number
   #downKeys: ReadonlySet<string> = new Set()
 
   constructor(choices: Choices, sources: Sources, histories: Histories, clock: Clock) {
@@ -75,6 +76,7 @@ export class Observer {
     this.#sources = sources
     this.#histories = histories
     this.#clock = clock
+    this.#observedSinceMs = clock.nowMs()
   }
 
   /** States that cannot be read are unknown. */
@@ -162,16 +164,18 @@ export class Observer {
       const byMetric = Map.groupBy(seriesByTarget.get(key) ?? [], ({ labels }) => metricName(labels))
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const alert = alertOf(nameOf(target), alertNames)
-        const facts = { target, alert, series: byMetric.get(metric) ?? [], wasDown: this.#downKeys.has(key) }
-        return checkStatus(facts, nowMs)
+        const past = { wasDown: this.#downKeys.has(key), observedSinceMs: this.#observedSinceMs }
+        return checkStatus({ target, alert, series: byMetric.get(metric) ?? [], ...past }, nowMs)
       }
 
       // A scrape that returns the result of a probe succeeds even if the probe fails
       const kind = isScraped(target.kind) && byMetric.has(availabilityMetrics.probe) ? 'probe' : target.kind
       const status = statusBy(availabilityMetrics[isScraped(kind) ? 'up' : 'probe'], outageAlertNames[kind])
       // So does the scrape of an exporter whose program is down
-      const isProgramDown = exporterSignals.some(({ metric, alert }) => statusBy(metric, [alert]).state === 'down')
-      statuses.set(key, isProgramDown ? { ...status, state: 'down' } : status)
+      const ofProgram = exporterSignals
+        .map(({ metric, alert }) => statusBy(metric, [alert]))
+        .find(({ state, checkedMs }) => state === 'down' || (state === 'unknown' && checkedMs !== null))
+      statuses.set(key, status.state === 'down' ? status : (ofProgram ?? status))
     }
     this.#downKeys = new Set([...statuses].filter(([, { state }]) => state === 'down').map(([key]) => key))
     return statuses

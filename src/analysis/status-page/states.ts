@@ -26,6 +26,8 @@ export type CheckFacts = Readonly<{
   series: readonly Results[]
   alert: AlertState | undefined
   wasDown: boolean
+  /** `wasDown` says nothing about the time before. */
+  observedSinceMs: number
 }>
 
 /** `checkedMs` is null without a recent result. */
@@ -72,7 +74,8 @@ export function outageAlerts(
   }
 }
 
-export function checkStatus({ target, series, alert, wasDown }: CheckFacts, nowMs: number): CheckStatus {
+export function checkStatus(facts: CheckFacts, nowMs: number): CheckStatus {
+  const { target, series, alert, wasDown, observedSinceMs } = facts
   const [newest] = series
     .filter(({ times, values }) => nowMs - times.at(-1)! <= resultLifetimeMs(target) && !Number.isNaN(values.at(-1)))
     .sort((a, b) => b.times.at(-1)! - a.times.at(-1)!)
@@ -84,7 +87,9 @@ export function checkStatus({ target, series, alert, wasDown }: CheckFacts, nowM
   if (failingSinceMs === undefined) return { state: 'up', checkedMs }
   // An alert is missing for a moment while its rule moves or restarts, which is no recovery
   const isDown = wasDown || (alert === undefined && nowMs - failingSinceMs >= unreportedMsMax)
-  return { state: isDown ? 'down' : 'up', checkedMs }
+  if (isDown) return { state: 'down', checkedMs }
+  // A server that has just started cannot tell whether the alert has fired before
+  return { state: failingSinceMs < observedSinceMs ? 'unknown' : 'up', checkedMs }
 }
 
 /** @param checks `isInMaintenance` only for a window that is public. */

@@ -16,7 +16,8 @@ const seriesOf = (metric: string, minutes: string) => ({
 
 it.each([
   ['1111111', [], 'up'],
-  ['1111100', ['pending'], 'up'],
+  ['1111110', ['pending'], 'up'],
+  ['1111100', [], 'unknown'],
   ['1111000', ['firing'], 'down'],
   ['1000000', [], 'down'],
 ])('an exporter that responds with pg_up %s, and whose PostgresDown is %j, is %s', async (pgUp, states, expected) => {

@@ -27,7 +27,19 @@ it.each([
   ['no result', '_', undefined, false, 'unknown'],
   ['changed labels', '.$ _.', undefined, false, 'up'],
 ])('%s', (_, minutes, alert, wasDown, expected) => {
-  expect(checkStatus({ target, series: minutes.split(' ').map(seriesOf), alert, wasDown }, 0).state).toBe(expected)
+  const facts = { target, series: minutes.split(' ').map(seriesOf), alert, wasDown, observedSinceMs: -Infinity }
+  expect(checkStatus(facts, 0).state).toBe(expected)
+})
+
+it.each([
+  ['.xxx', undefined, 'unknown'],
+  ['.xxx', 'pending', 'unknown'],
+  ['.xxx', 'firing', 'down'],
+  ['.xx.', undefined, 'up'],
+  ['...x', 'pending', 'up'],
+])('a server that has started 30 s ago shows %s with the alert %s as %s', (minutes, alert, expected) => {
+  const facts = { target, series: [seriesOf(minutes)], alert, wasDown: false, observedSinceMs: -30_000 }
+  expect(checkStatus(facts, 0).state).toBe(expected)
 })
 
 it.each([
