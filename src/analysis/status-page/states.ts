@@ -88,8 +88,10 @@ export function checkStatus(facts: CheckFacts, nowMs: number): CheckStatus {
   // An alert is missing for a moment while its rule moves or restarts, which is no recovery
   const isDown = wasDown || (alert === undefined && nowMs - failingSinceMs >= unreportedMsMax)
   if (isDown) return { state: 'down', checkedMs }
+
+  const hasSucceeded = series.some(({ values }) => values.some((value) => value > 0))
   // A server that has just started cannot tell whether the alert has fired before
-  return { state: failingSinceMs < observedSinceMs ? 'unknown' : 'up', checkedMs }
+  return { state: hasSucceeded && failingSinceMs >= observedSinceMs ? 'up' : 'unknown', checkedMs }
 }
 
 /** @param checks `isInMaintenance` only for a window that is public. */

@@ -20,6 +20,7 @@ it.each([
   ['a short failure without a rule', '..xxx', undefined, false, 'up'],
   ['a long failure without a rule', '.xxxxxx', undefined, false, 'down'],
   ['an alert that is missing while its rule moves', '.xx', undefined, true, 'down'],
+  ['only failures, as after a long stop', 'xx', 'pending', false, 'unknown'],
   ['a recovery', 'xx.', undefined, true, 'up'],
   ['a check that cannot run', '..$', undefined, false, 'unknown'],
   ['one missed check', '..__', undefined, false, 'up'],
