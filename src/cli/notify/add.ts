@@ -87,10 +87,12 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
 
   const isChanged = draft.version.text !== file.current.text
   if (isChanged) file.save(draft.version.text)
-  for (const { names, isNew, edits, place } of draft.additions) {
+  for (const { names, isNew, edits, place, withSameLogin } of draft.additions) {
     const where = `the receiver ${place.receiver} in ${file.path}`
     if (isNew) io.print(oneLine(`Added ${names} to ${where}.`))
     else io.print(oneLine(edits.length > 0 ? `Updated ${names} of ${where}.` : `${names} belongs to ${where} already.`))
+    for (const { name, receiver } of withSameLogin)
+      io.print(oneLine(`Updated ${name} of the receiver ${receiver} too, because it has the same login.`))
   }
   if (!isChanged) {
     io.print('Nothing was changed.')

@@ -27,6 +27,8 @@ export type Addition = Readonly<{
   place: Place
   /** False if the receiver has this channel already. The edits then only complete it. */
   isNew: boolean
+  /** The channels of other entries that get the new password or token too. */
+  withSameLogin: readonly Channel[]
 }>
 type Place = Pick<Channel, 'receiver' | 'integration' | 'index'>
 
@@ -49,10 +51,12 @@ export function addition(version: Version, destination: Destination, audience: A
   if (existing[0] !== undefined) {
     if (existing.length < identities.length)
       throw new PromhiveError('BAD_REQUEST', `${existing[0].name} is notified already. Give only the new addresses`)
+    const shared = sharedLoginEdits(version, existing[0], destination)
     return {
-      edits: [...routeEdits, ...completion(version, existing[0], destination)],
+      edits: [...routeEdits, ...completion(version, existing[0], destination), ...shared.edits],
       place: existing[0],
       isNew: false,
+      withSameLogin: shared.channels,
     }
   }
 
@@ -64,7 +68,33 @@ export function addition(version: Version, destination: Destination, audience: A
   const yaml = entryText(version, destination)
   const entry: YamlEdit = { kind: 'insert', path: ['receivers', receiverIndex, `${integration}_configs`], yaml }
   const index = (entries.at(-1)?.index ?? -1) + 1
-  return { edits: [...routeEdits, ...newReceiver, entry], place: { receiver, integration, index }, isNew: true }
+  const place = { receiver, integration, index }
+  return { edits: [...routeEdits, ...newReceiver, entry], place, isNew: true, withSameLogin: [] }
+}
+
+/**
+ * Gives a new password to all entries with that mail server and user, and a new token to all with that topic. They
+ * have copies of the old one, which no longer works.
+ */
+function sharedLoginEdits(
+  version: Version,
+  updated: Channel,
+  destination: Destination,
+): Readonly<{ channels: readonly Channel[]; edits: readonly YamlEdit[] }> {
+  const { smarthost, auth_username: user } = destination.options
+  const hasSameLogin = (channel: Channel): boolean => {
+    if (channel.kind !== 'email') return channel.identity === updated.identity
+    const entry = version.config.receivers[indexOfReceiver(version, channel.receiver)]!.email_configs[channel.index]!
+    return channel.destination === smarthost && entry.auth_username === user
+  }
+  const entryOf = (channel: Channel): string => pathOf(version, channel).join('/')
+  const others = channelsOf(version.config).filter((one) => entryOf(one) !== entryOf(updated) && hasSameLogin(one))
+
+  const isOfPassword = ({ path }: YamlEdit): boolean => /^(auth_password|authorization)/.test(String(path.at(-1)))
+  const editsOf = (channel: Channel): YamlEdit[] => completion(version, channel, destination).filter(isOfPassword)
+  const channels = others.filter((channel) => editsOf(channel).length > 0)
+  const entries = new Map(channels.map((channel) => [entryOf(channel), channel]))
+  return { channels, edits: [...entries.values()].flatMap(editsOf) }
 }
 
 /** The receiver that gets the entry, and the routes to it that are missing. */

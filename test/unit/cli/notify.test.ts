@@ -195,6 +195,25 @@ describe('a file that is prepared for git', () => {
     expect(secrets()).toEqual(['http://127.0.0.1:1/hidden4\n'])
     expect(await notify('list')).toContain('of the team shop')
   })
+
+  it.each([
+    ['--email=ann@example.org --smtp.server=127.0.0.1:2 --smtp.user=kim', '--smtp.password-file', ['=kim', '=bob']],
+    ['--ntfy=http://127.0.0.1:1/hidden6', '--ntfy.token-file', ['hidden6', 'hidden7']],
+  ] as const)('replaces the password of all channels with the same login: %s', async (channel, flag, [own, other]) => {
+    const { notify, secrets, directory } = setUpPrepared()
+    const add = (flags: string, password: string): Promise<string> => {
+      writeFileSync(join(directory, 'password'), password)
+      return notify('add', ...flags.split(' '), `${flag}=${join(directory, 'password')}`)
+    }
+    const passwords = () => secrets().filter((secret) => secret.startsWith('pass'))
+    await add(channel, 'pass-old')
+    await add(`${channel} --team=shop`, 'pass-old')
+    await add(`${channel.replace(own, other)} --team=db`, 'pass-other')
+
+    expect(await add(channel, 'pass-new')).toContain('of the receiver team-shop too')
+    expect(passwords().sort()).toEqual(['pass-new\n', 'pass-other\n'])
+    expect(await add(channel, 'pass-new')).toContain('Nothing was changed')
+  })
 })
 
 describe('a team', () => {
