@@ -1,6 +1,8 @@
 // `promhive notify add`. The test notification is sent with the edited configuration, before that is saved.
 import { noTeam } from '../../../protocols/http/targets/target-settings.ts'
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
+import { isHeartbeatRoute } from '../../alerting/alertmanager/routing/heartbeat.ts'
+import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
@@ -36,7 +38,7 @@ import { matcherOf, subjectOf, targetsOf } from './known-targets.ts'
 import { editOrExplain } from './manual-edits.ts'
 import type { ChannelFlags } from './notify.ts'
 import { isTakenLater } from './routes.ts'
-import { ownDivertingRoutes, teamRouteOf, teamRoutesOf } from './team-routes.ts'
+import { dropsAlerts, ownDivertingRoutes, precedesOwnRoutes, teamRouteOf, teamRoutesOf } from './team-routes.ts'
 
 export type AddFlags = DestinationFlags & ProxyFlags & ChannelFlags & Readonly<{ test: boolean }>
 
@@ -153,7 +155,7 @@ function draftWith(
   const wanted = audiences.flatMap((audience) => destinations.map((destination) => ({ destination, audience })))
   for (const { destination, audience } of wanted) {
     const planned = addition(version, destination, audience)
-    const text = editOrExplain(file.path, version.text, planned.edits)
+    const text = file.withTeamRoutesAdjusted(editOrExplain(file.path, version.text, planned.edits))
     const { config, problems } = file.load(text)
     printProblems(problems, io)
     if (config === null) return null
@@ -186,6 +188,9 @@ async function sendTests({ version, additions }: Draft, file: ServerFile, io: To
   return 'passed'
 }
 
+const printAll = (routes: readonly RouteOptions[]): string =>
+  routes.map(({ matchers }) => printMatchers(matchers)).join(', ')
+
 function teamNotes(before: Version, after: Version, team: string): string[] {
   const notes: string[] = []
   if (defaultChannelsOf(after).length === 0)
@@ -196,7 +201,12 @@ function teamNotes(before: Version, after: Version, team: string): string[] {
     notes.push('There was no default channel, so this one also gets the alerts that belong to no team with a channel.')
 
   if (teamRouteOf(before.config.route, team) !== undefined) return notes
-  if (teamRouteOf(after.config.route, team)!.route.continue) notes.push('Your own routes still apply to these alerts.')
+  const top = after.config.route
+  const teamRoute = teamRouteOf(top, team)!
+  const earlierRoutes = top.routes.slice(0, top.routes.indexOf(teamRoute.route))
+  const dropping = earlierRoutes.filter((route) => !isHeartbeatRoute(route) && dropsAlerts(after.config, route, team))
+  if (dropping.length > 0) notes.push(`Your routes drop the alerts ${printAll(dropping)}, also for this team.`)
+  if (precedesOwnRoutes(top, teamRoute)) notes.push('Your own routes still apply to these alerts.')
   return [...notes, `To give a target this team: promhive add TARGET --replace --team=${shellWord(team)}`]
 }
 
@@ -204,8 +214,6 @@ function teamNotes(before: Version, after: Version, team: string): string[] {
 function routingNotes(before: Version, draft: Draft, audience: Audience): string[] {
   const top = before.config.route
   const notes: string[] = []
-  const printAll = (routes: typeof top.routes): string =>
-    routes.map(({ matchers }) => printMatchers(matchers)).join(', ')
 
   const diverting = ownDivertingRoutes(top)
   if (audience.kind === 'default' && diverting.length > 0)
@@ -222,7 +230,8 @@ function routingNotes(before: Version, draft: Draft, audience: Audience): string
     )
 
   const hasNewFallback = draft.version.config.route.routes.length > top.routes.length + 1
-  const continuing = top.routes.filter((route) => route.continue && !isTakenLater(route, top))
+  const stopsNow = new Set(teamRoutesOf(top).flatMap((one) => (precedesOwnRoutes(top, one) ? [] : one.route)))
+  const continuing = top.routes.filter((route) => route.continue && !stopsNow.has(route) && !isTakenLater(route, top))
   if (hasNewFallback && continuing.length > 0)
     notes.push(
       `Of these alerts, ${top.receiver} now also gets those that match ${printAll(continuing)}, whose routes continue.`,

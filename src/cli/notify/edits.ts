@@ -12,7 +12,7 @@ import type { Destination } from '../init/destinations.ts'
 import { channelsOf, describe, type Channel } from './channels.ts'
 import type { Version } from './server-file.ts'
 import { descendantsOf, routesByMachine, routesForMatcher, withoutCopies } from './routes.ts'
-import { routeForTeam, withoutTeamRoute } from './team-routes.ts'
+import { routeForTeam, routesOfTeams, withoutTeamRoute } from './team-routes.ts'
 
 /** Which alerts a new channel gets: those of the default or another receiver, a team, a machine or a site. */
 export type Audience =
@@ -125,7 +125,7 @@ function receiverFor(
   // PagerDuty gets its own route, because its notification for each machine would flood the other channels
   if (!needsGroupingByMachine) return { receiver, routeEdits: [] }
   const isOwnReceiver = (name: string): boolean =>
-    !receivers.some((other) => other.name === name) || withoutCopies(top, name) !== null
+    !receivers.some((other) => other.name === name) || withoutCopies(top, name, routesOfTeams(top)) !== null
   const name = isOwnReceiver(pagerDutyReceiver) ? pagerDutyReceiver : `${pagerDutyReceiver}-for-${receiver}`
   return unlessRouted(name, routesByMachine(top, name))
 }
@@ -241,7 +241,7 @@ export function removal(version: Version, channel: Channel): Readonly<{ edits: Y
     const teamEdits = withoutTeamRoute(top, receiver)
     if (teamEdits !== null)
       return { edits: [...teamEdits, receiverEdit], isLast: defaultChannelsOf(version).length === 0 }
-    const copyEdits = withoutCopies(top, receiver)
+    const copyEdits = withoutCopies(top, receiver, routesOfTeams(top))
     if (copyEdits !== null) return { edits: [...copyEdits, receiverEdit], isLast: false }
   }
 

@@ -74,14 +74,21 @@ export function routesByMachine(top: RouteOptions, receiver: string): YamlEdit[]
   return [{ kind: 'insert', path: routesPath, yaml, index }, ...fallbackEdits(top, '[]')]
 }
 
-/** Removes the routes of a receiver that only gets copies. Null if any alert depends on that receiver. */
-export function withoutCopies(top: RouteOptions, receiver: string): YamlEdit[] | null {
+/**
+ * Removes the routes of a receiver that only gets copies. Null if any alert depends on that receiver.
+ * @param teamRoutes these may continue, but need no fallback.
+ */
+export function withoutCopies(
+  top: RouteOptions,
+  receiver: string,
+  teamRoutes: ReadonlySet<RouteOptions>,
+): YamlEdit[] | null {
   const [copy, ...others] = descendantsOf(top).filter((route) => route.receiver === receiver)
   if (top.receiver === receiver || copy === undefined || others.length > 0) return null
   if (!top.routes.includes(copy) || !copy.continue || copy.routes.length > 0 || !isTakenLater(copy, top)) return null
 
   // Other copies may rely on a fallback without matchers, or with the same matchers as theirs
-  const otherCopies = top.routes.filter((other) => other !== copy && other.continue)
+  const otherCopies = top.routes.filter((other) => other !== copy && other.continue && !teamRoutes.has(other))
   const isShared = otherCopies.some((other) => copy.matchers.length === 0 || haveSameMatchers(other, copy))
   const isOwnFallback = (route: RouteOptions): boolean =>
     !isShared && isFallback(route, top) && haveSameMatchers(route, copy)

@@ -37,6 +37,8 @@ import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findOwnInstallation, permissionsOf, readIfPresent, type Installation } from '../init/installation.ts'
 import { knownTargets, type KnownTarget } from './known-targets.ts'
+import { editOrExplain } from './manual-edits.ts'
+import { continueEdits } from './team-routes.ts'
 
 /** The text of the file, or of a draft of it, with what the server would load from that. */
 export type Version = Readonly<{ text: string; config: AlertmanagerConfig }>
@@ -99,6 +101,13 @@ export class ServerFile {
   /** Loads a draft as if it were the file. */
   load(text: string): AlertmanagerLoadResult {
     return this.#load(Buffer.from(text))
+  }
+
+  /** Gives the routes of teams in a draft the `continue` that its other routes call for. */
+  withTeamRoutesAdjusted(text: string): string {
+    const { config } = this.load(text)
+    if (config === null) return text
+    return editOrExplain(this.path, text, continueEdits(this.current.config.route, config.route))
   }
 
   /**

@@ -103,7 +103,7 @@ function mistypedTeams(top: RouteOptions, jobs: readonly ScrapeJob[], files: Con
   })
 }
 
-/** A team's route continues only if the user had routes when it was added. */
+/** A team's route does not continue if only routes for the default channels followed it when it was written. */
 function routesAfterTeams(top: RouteOptions): string[] {
   const ownRoutes = ownDivertingRoutes(top)
   return teamRoutesOf(top).flatMap(({ team, route: teamRoute }) => {

@@ -256,6 +256,43 @@ describe('a team', () => {
     expect(await notify('add', hook('a'), '--team=shop')).toContain('Your own routes still apply')
     expect(receiversOf({ ...shop, severity: 'critical' })).toEqual(['team-shop-2', 'team-shop'])
     expect(receiversOf(shop)).toEqual(['team-shop-2'])
+
+    await notify('add', '--pagerduty=hidden')
+    await notify('remove', 'pagerduty')
+    expect(receiversOf(shop)).toEqual(['team-shop-2'])
+  })
+
+  it('leaves its alerts to the first route that the user writes below it', async () => {
+    const { notify, receiversOf, warnings, path, read } = setUp(currentFile)
+    expect(await notify('add', hook('a'), '--team=shop')).not.toContain('Your own routes')
+    const original = read()
+    for (const [name, ...flags] of [
+      ['pagerduty', '--pagerduty=hidden'],
+      ['slack', '--slack=http://127.0.0.1:1/', '--for=router'],
+    ]) {
+      expect(await notify('add', ...flags)).not.toContain('whose routes continue')
+      await notify('remove', name!)
+      expect(read()).toBe(original)
+    }
+
+    const route = '    - { matchers: [severity=critical], receiver: pager }\n'
+    writeFileSync(path, `${original.replace('\nreceivers:', `${route}$&`)}  - name: pager\n`)
+    expect([shop, { ...shop, severity: 'critical' }].map(receiversOf)).toEqual([['team-shop'], ['team-shop', 'pager']])
+    expect(warnings()).toEqual([])
+  })
+
+  it.each([
+    ['severity=info', ['nobody']],
+    ['team=shop', ['team-shop', 'nobody']],
+    ['severity=~"info|critical"', ['team-shop', 'nobody']],
+  ])('loses the alerts that a first route with %s drops, unless these are all critical ones', async (matcher, info) => {
+    const routes = `routes:\n    - { matchers: ['${matcher}'], receiver: nobody }`
+    const text = handEditedFile.replace('routes:', routes).replace('receivers:', '$&\n- name: nobody')
+    const { notify, receiversOf } = setUp(text)
+    const output = await notify('add', hook('a'), '--team=shop')
+    expect(output.includes('Your routes drop the alerts')).toBe(info.length === 1)
+    expect(receiversOf({ ...shop, severity: 'info' })).toEqual(info)
+    expect(receiversOf({ ...shop, severity: 'critical' })).toContain('team-shop')
   })
 
   it('gets an incident of PagerDuty for each machine', async () => {
@@ -285,7 +322,7 @@ describe('a team', () => {
   it('is named by `promhive check` if a later route of the user misses its alerts', async () => {
     const { notify, warnings, path, read } = setUp(currentFile)
     await notify('add', hook('a'), '--team=shop')
-    const original = read()
+    const original = read().replace('      continue: true\n', '')
     const warningsWith = (matchers: string, continues = false) => {
       const routes = `$&\n      continue: ${continues}\n    - { matchers: [${matchers}], receiver: pager }`
       writeFileSync(path, `${original.replace('receiver: team-shop', routes)}  - name: pager\n`)
