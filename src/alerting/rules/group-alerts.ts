@@ -256,7 +256,7 @@ export class GroupAlerts {
   }
 
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
-    const { flags, settings, metrics, monotonicMs, targetPauseEndMs, lookbackMs = 0 } = this.#environment
+    const { flags, settings, metrics, monotonicMs, targetPauseEndMs, targets, lookbackMs = 0 } = this.#environment
     const { options, isSureWhereSeen } = rule
     // A rule with a graph of its own refines that condition. Its longer ranges only look for earlier failures
     const isRefined = options.kind === 'alert' && labelValue(options.annotations, ruleAnnotations.graph) !== ''
@@ -265,8 +265,6 @@ export class GroupAlerts {
     // unknown here, and which is about one interval older than the scrapes
     const rangeMs = Math.max(Math.min(reachMs, pausedRangeMsMax), lookbackMs)
     const dataMs = slotMs - this.#group.queryOffsetMs() - this.#group.intervalMs - rangeMs
-    // The labels of an objective are fixed. Their `instance` is no leftover of a target that was renamed or removed
-    const targets = options.origin === 'objective' ? undefined : this.#environment.targets
     return {
       timeMs: slotMs,
       intervalMs: this.#group.intervalMs,
@@ -275,7 +273,7 @@ export class GroupAlerts {
       ...this.#group.warmUp.effectOn(rule, slotMs),
       targetPauseEndMs: targetPauseEndMs && ((labels) => targetPauseEndMs(labels, dataMs)),
       continuity: targets && {
-        targets: new TargetChanges(targets, this.#group.options.owner ?? []),
+        targets: new TargetChanges(targets, this.#group.options.owner ?? [], rule.labels),
         lagMs: this.#group.intervalMs + this.#group.queryOffsetMs(),
         lookbackMs,
         reachMs: rule.reachMs,

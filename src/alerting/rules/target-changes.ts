@@ -2,6 +2,8 @@
 // team or severity, or removed them. A target's name is its `instance`, `machine` and `job`. An alert may have only
 // some of these labels, and the first one that it has decides which targets are candidates. The team is no part of the
 // name, because many rules and metrics set that label themselves.
+//
+// A name label that the rule sets to a fixed text is no leftover of a target's series, and follows no change.
 import { overrideLabels, mergePairs } from '../../core/model/label-changes.ts'
 import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import { formerNamesOf, formerTeamsOf } from '../../core/model/targets/former-names.ts'
@@ -59,6 +61,8 @@ const nameOf = ({ labels }: KnownTarget): Name => ({
   job: labelValue(labels, 'job'),
 })
 
+const isFixed = (template: string): boolean => template !== '' && !template.includes('{{')
+
 // Both are keyed by a list of the lookup, which is replaced when the targets change
 const presentNames = new WeakMap<readonly KnownTarget[], NameIndex<KnownTarget>>()
 const formerNames = new WeakMap<readonly KnownTarget[], NameIndex<Rename>>()
@@ -76,15 +80,23 @@ const byFormerName = (targets: readonly KnownTarget[]): NameIndex<Rename> =>
 export class TargetChanges {
   readonly #source: TargetSource
   readonly #owner: Labels
+  readonly #fixedLabels: readonly (keyof Name)[]
 
   /** @param owner the label of the rule's tenant, who must not learn the names of other tenants' targets. */
-  constructor(source: TargetSource, owner: Labels) {
+  constructor(source: TargetSource, owner: Labels, ruleLabels: RulePairs = []) {
     this.#source = source
     this.#owner = owner
+    this.#fixedLabels = nameLabels.filter((label) => isFixed(labelValue(ruleLabels, label)))
   }
 
-  /** The renames that took this name from a target, the oldest first. */
+  /** The renames that took this name from a target, and that the rule's results can follow, the oldest first. */
   renamesFrom(labels: Labels): Rename[] {
+    return this.#allRenamesFrom(labels).filter(({ target }) =>
+      this.#fixedLabels.every((label) => labelValue(target.labels, label) === labelValue(labels, label)),
+    )
+  }
+
+  #allRenamesFrom(labels: Labels): Rename[] {
     const targets = this.#source.lookup().customized()
     if (targets.length === 0) return []
     return byFormerName(targets)
@@ -123,9 +135,9 @@ export class TargetChanges {
   /** Null unless a user has deleted the file of the target with this name. */
   deletionOf(labels: Labels, timeMs: number): Deletion | null {
     const instance = labelValue(labels, 'instance')
-    const atMs = instance === '' ? null : this.#source.deletedAtMs(instance)
+    const atMs = instance === '' || this.#fixedLabels.includes('instance') ? null : this.#source.deletedAtMs(instance)
     if (atMs === null) return null
-    const wasRenamed = this.renamesFrom(labels).some(({ former }) => former.untilMs > atMs - leavingMsMax)
+    const wasRenamed = this.#allRenamesFrom(labels).some(({ former }) => former.untilMs > atMs - leavingMsMax)
     if (wasRenamed) return null
 
     // The clock may have been set back since

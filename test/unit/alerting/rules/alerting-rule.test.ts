@@ -2,7 +2,7 @@
 // the ordinary cases.
 import { describe, expect, it } from 'vitest'
 import { labelsFromObject, labelsKey, labelValue } from '../../../../src/core/model/labels.ts'
-import { settingLabels } from '../../../../src/core/model/targets/setting-labels.ts'
+import { formerNamesLabel, settingLabels } from '../../../../src/core/model/targets/setting-labels.ts'
 import { infoLabels, severityTemplate } from '../../../../src/core/model/targets/target-series.ts'
 import { AlertMemory, labelBytesOf } from '../../../../src/alerting/rules/alert-memory.ts'
 import { AlertingRule, pendingAlert } from '../../../../src/alerting/rules/alerting-rule.ts'
@@ -79,6 +79,34 @@ it("keeps a target's severity while the series of its settings cannot be read", 
   await rule.evaluate(vectorOf([{ ...series, [infoLabels.severity]: 'warning' }, 0]), { ...evaluation, timeMs: 10 })
   await rule.evaluate({ ...vectorOf([series, 0]), lacks: ['a shard'] }, { ...evaluation, timeMs: 20 })
   expect(alertsOf(rule).map(({ labels }) => labelValue(labels, 'severity'))).toEqual(['warning'])
+})
+
+it.each([
+  ['renamed', { instance: 'old' }, 'firing'],
+  ['renamed', { machine: 'old' }, 'firing'],
+  ['renamed', { job: 'old' }, 'firing'],
+  ['removed', { instance: 'old' }, 'firing'],
+  ['renamed', { instance: '{{ "old" }}' }, undefined],
+  ['removed', { instance: '{{ "old" }}' }, undefined],
+])('takes only a name from its result for a leftover of a target that was %s: %o', async (change, name, state) => {
+  const present = { instance: 'new', machine: 'new', job: 'new' }
+  const formerNames = JSON.stringify([{ instance: 'old', machine: 'old', job: 'old', untilMs: 1 }])
+  const allLabels = labelsFromObject({ ...present, [formerNamesLabel]: formerNames })
+  const known =
+    change === 'renamed' ? [{ labels: labelsFromObject(present), allLabels, intervalMs: 1, timeoutMs: 1 }] : []
+  const lookup = () => ({ all: () => known, customized: () => known })
+  const rule = ruleOf({ labels: labelsFromObject(name) })
+  const targets = new TargetChanges({ lookup, isComplete: () => true, deletedAtMs: () => 1 }, [], rule.labels)
+
+  await rule.evaluate(vectorOf([{}, 1]), {
+    timeMs: 60_000,
+    limit: 0,
+    continuity: { targets, lagMs: 0, lookbackMs: 300_000, reachMs: 0, outlastMs: 0 },
+    externalLabels: labelsMap([]),
+    monotonicMs: () => 0,
+    expanded: () => {},
+  })
+  expect(alertsOf(rule)[0]?.state).toBe(state)
 })
 
 describe('evaluations', () => {
