@@ -15,29 +15,39 @@ const lagMs = minuteMs
 /** Each query has a result while the alert of its name must not begin to fire. */
 export type CheckHolds = Readonly<{ fast: string; slow: string; forMs: number }>
 
-/** Null if the labels name no check. */
-export function checkHolds(labels: LabelMap, burnRate: BurnRate): CheckHolds | null {
+/**
+ * Null if the labels name no check.
+ * @param requestRate a query for the rate of all requests over a window.
+ */
+export function checkHolds(labels: LabelMap, burnRate: BurnRate, requestRate: BurnRate): CheckHolds | null {
   const { [checkLabel]: name = '', [teamLabel]: team = '' } = labels
   if (name === '') return null
 
   // Another team's page, or a mere warning, does not wake those whom the objective would
   const check = `instance=${quote(name)}, ${teamLabel}=${quote(team)}`
   const outage = `alertname=~"SiteDown|PortDown|PingFailed|ProbeFailed", severity="critical", ${check}`
-  const isExplainedWithin = (windowMs: number): string => {
-    const range = printDuration(windowMs + lagMs)
-    return (
-      `count_over_time(ALERTS{${outage}, alertstate="firing"}[${range}])\n` +
-      `or count_over_time(${checkMetrics.maintenance}{${check}}[${range}])`
-    )
-  }
+  const within = (selector: string, windowMs: number): string =>
+    `count_over_time(${selector}[${printDuration(windowMs + lagMs)}])`
+  const hasFired = (windowMs: number): string => within(`ALERTS{${outage}, alertstate="firing"}`, windowMs)
+  const wasMaintained = (windowMs: number): string => within(`${checkMetrics.maintenance}{${check}}`, windowMs)
 
   const [shortest, longest] = [fastBurns[0]!, fastBurns.at(-1)!]
+  const burnsAbove = (rate: number): string => `${burnRate(shortest.shortMs)} > ${rate}`
+  const isFailing = burnsAbove(longest.rate)
+  // A check that fails while requests succeed explains nothing. It may be broken, and its alert silenced for weeks
+  const isWell = `${requestRate(shortest.shortMs)} > 0 unless on () ${isFailing}`
+  const lastWell = `max_over_time(timestamp(${isWell})[${printDuration(longest.longMs)}:${printDuration(lagMs)}])`
+  const isUnrelated = `min(ALERTS_FOR_STATE{${outage}}) + ${(shortest.shortMs + lagMs) / 1000} < on () ${lastWell}`
+  const isExplainedWithin = (windowMs: number, rate: number): string =>
+    `(ALERTS{${outage}} or ${hasFired(windowMs)})\n` +
+    `unless on () (${isUnrelated}\n  and on () ${burnsAbove(rate)})\n` +
+    `or ${wasMaintained(windowMs)}`
+
   // Requests that go on failing while the check is well again are news
-  const isOver =
-    `(${isExplainedWithin(longest.shortMs)})\n` + `unless on () ${burnRate(shortest.shortMs)} > ${longest.rate}`
+  const isOver = `(${hasFired(longest.shortMs)} or ${wasMaintained(longest.shortMs)})\nunless on () ${isFailing}`
   return {
-    fast: `ALERTS{${outage}}\nor ${isExplainedWithin(shortest.shortMs)}\nor ${isOver}`,
-    slow: `ALERTS{${outage}}\nor ${isExplainedWithin(slowBurn.shortMs)}`,
+    fast: `${isExplainedWithin(shortest.shortMs, longest.rate)}\nor ${isOver}`,
+    slow: isExplainedWithin(slowBurn.shortMs, slowBurn.rate),
     forMs: lagMs,
   }
 }

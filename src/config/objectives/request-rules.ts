@@ -73,7 +73,8 @@ export function rulesOfObjective(
 
   const overShort = (windowMs: number): string => burnRate(objective, windowMs)
   const overLong = (windowMs: number): string => `${overShort(windowMs)}\n  * ${ageInWindow(objective, windowMs)}`
-  const holds = checkHolds({ ...groupLabels, ...objective.labels }, overShort)
+  const requestRate = (windowMs: number): string => rateQuery(total, printDuration(windowMs))
+  const holds = checkHolds({ ...groupLabels, ...objective.labels }, overShort, requestRate)
   const alert = (alertName: string, severity: string, pairs: readonly BurnWindows[]): AlertingRuleOptions => ({
     kind: 'alert',
     name: alertName,

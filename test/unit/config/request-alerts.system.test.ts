@@ -11,7 +11,10 @@ import { watch, type Target } from '../../support/paging/outages.ts'
 
 const fast = 'ErrorBudgetBurnsFast'
 
-/** One character for each minute: with `r` all requests fail, with `x` the check too, and `m` is `r` in maintenance. */
+/**
+ * One character for each minute: with `r` all requests fail, with `c` the check, and with `x` both. `m` is `r` in
+ * maintenance.
+ */
 type Row = { history: string; pages: string[]; labels?: object; targetLabels?: object; disabled?: string[] }
 
 const outage = 'x'.repeat(8)
@@ -19,7 +22,9 @@ const table: Record<string, Row> = {
   outage: { history: outage, pages: ['SiteDown'] },
   maintenance: { history: 'mmm', pages: [] },
   'only-requests': { history: 'rrr', pages: [fast] },
+  'broken-check': { history: `${'c'.repeat(9)}xxxx`, pages: ['SiteDown', fast] },
   ...(isLong && {
+    'requests-recover-first': { history: outage + 'c'.repeat(15), pages: ['SiteDown'] },
     'short-outage': { history: 'xxx', pages: [fast] },
     'goes-on-failing': { history: outage + 'r'.repeat(10), pages: ['SiteDown', fast] },
     'fails-after-maintenance': { history: `mmm${'r'.repeat(10)}`, pages: [fast] },
@@ -35,8 +40,8 @@ function targetOf({ history, targetLabels }: Row): Target {
   const respond = (index: number): string => {
     const event = history[Math.floor(index / 4)] ?? '.'
     total += 100
-    if (event !== '.') failed += 100
-    const state = event === 'x' ? 'down' : 'up'
+    if ('rxm'.includes(event)) failed += 100
+    const state = 'cx'.includes(event) ? 'down' : 'up'
     return (
       printCheckMetrics('http', { state, cause: 'timeout', detail: '', metrics: [['probe_http_status_code', 200]] }) +
       (event === 'm' ? maintenanceMetricText : '') +
