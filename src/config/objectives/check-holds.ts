@@ -31,7 +31,8 @@ export function checkHolds(labels: LabelMap, burnRate: BurnRate, requestRate: Bu
   const hasFired = (windowMs: number): string => within(`ALERTS{${outage}, alertstate="firing"}`, windowMs)
   const wasMaintained = (windowMs: number): string => within(`${checkMetrics.maintenance}{${check}}`, windowMs)
 
-  const [shortest, longest] = [fastBurns[0]!, fastBurns.at(-1)!]
+  const shortest = fastBurns[0]!
+  const longest = fastBurns.at(-1)!
   const burnsAbove = (rate: number): string => `${burnRate(shortest.shortMs)} > ${rate}`
   const isFailing = burnsAbove(longest.rate)
   // A check that fails while requests succeed explains nothing. It may be broken, and its alert silenced for weeks
