@@ -18,15 +18,23 @@ export function cronRunsOf(samples: readonly CronSamples[]): CronRun[] {
   const reports = lastSeenByValue(samples, 'lastReport')
     .keys()
     .map((atMs): CronRun => ({ atMs, result: successes.has(atMs) ? 'onTime' : 'failed' }))
-  const passed = lastSeenByValue(samples, 'deadline')
-    .entries()
-    .filter(([deadlineMs, seenMs]) => seenMs > deadlineMs)
-    .map(([deadlineMs]) => deadlineMs)
-  const missedMs = new Set([...passed, ...lastSeenByValue(samples, 'missed').keys()])
+  const passed = [...lastSeenByValue(samples, 'deadline')].filter(([deadlineMs, seenMs]) => seenMs > deadlineMs)
+  const missedMs = new Set([passed, [...lastSeenByValue(samples, 'missed')]].flatMap(withoutBackdated))
   const missed = Array.from(missedMs, (atMs): CronRun => ({ atMs, result: 'late' }))
 
   const events = [...missed, ...reports].sort((a, b) => a.atMs - b.atMs)
   return events.filter(({ result }, i) => result === 'late' || events[i - 1]?.result !== 'late')
+}
+
+/**
+ * A new schedule or grace gives a late job other deadlines, also in the past. The old ones have counted for that time.
+ * @param deadlines each with the time of the last check that has seen it.
+ */
+function withoutBackdated(deadlines: readonly (readonly [number, number])[]): number[] {
+  return deadlines
+    .toSorted(([, aMs], [, bMs]) => aMs - bMs)
+    .filter(([deadlineMs], i, sorted) => deadlineMs >= (sorted[i - 1]?.[1] ?? -Infinity))
+    .map(([deadlineMs]) => deadlineMs)
 }
 
 /** For each value of a metric, in ms: the time of the last check that has seen it. */

@@ -212,6 +212,22 @@ it('counts the runs of a cron job', async () => {
   expect(report.targets[0].runs!.total).toEqual({ onTime: 2, late: 3, failed: 1 })
 })
 
+it('does not count a missed run again when a late job gets another grace', async () => {
+  // It is due at 100, 200 and so on. At 250, its grace changes from 10 to 20
+  const job = { instance: 'backup' }
+  const deadline = (minute: number) => at(minute < 250 ? 110 : 120) / 1000
+  const missed = (minute: number) =>
+    at((minute < 250 ? [110, 210] : [220, 320, 420, 520]).findLast((time) => time < minute)!) / 1000
+  const stored = [
+    probe(job),
+    series('promhive_check_deadline_timestamp_seconds', job, 0, now, deadline),
+    series('promhive_check_missed_deadline_timestamp_seconds', job, 111, now, missed),
+  ]
+  const reports = reportsOf(stored, [configured(job, { kind: 'cron' })])
+  const { report } = await reports.report({ period: { days: 1 } }, caller)
+  expect(report.targets[0].runs!.total).toEqual({ onTime: 0, late: 5, failed: 0 })
+})
+
 it('gives each outage its causes and the incident of its alert', async () => {
   const a = { instance: 'a' }
   const stored = [
