@@ -7,7 +7,7 @@
 //                         a check holds until the next one, and for at most two of its intervals
 //
 // A check that cannot run stores a staleness marker in place of a result, so it is unknown too.
-import { clamp } from '../../core/base/extremes.ts'
+import { clamp, smallest } from '../../core/base/extremes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { wholeSeconds, type Runs } from '../../core/model/runs/sample-runs.ts'
@@ -20,9 +20,12 @@ export type StatesInput = Readonly<{
   intervals: Runs
   /** Only the checks in this range count, because at other times the series belongs to another target. */
   owned: HalfOpenRange
+  /** The target's other series, of which one may continue this one, as after a rename. */
+  others?: readonly OwnedChecks[]
   /** The maintenance windows that cover the target, sorted by start. */
   windows: readonly Window[]
 }>
+type OwnedChecks = Pick<StatesInput, 'checks' | 'owned'>
 type Window = Readonly<{ id: string; startMs: number; endMs: number }>
 
 const heldIntervals = 2
@@ -35,7 +38,7 @@ const assumedIntervalMs = minuteMs
 /** Two distances that differ by at most this share are the same interval. */
 const jitterShare = 0.1
 
-export function statesOf({ checks, intervals, owned, windows }: StatesInput): Span[] {
+export function statesOf({ checks, intervals, owned, others = [], windows }: StatesInput): Span[] {
   const spans: Span[] = []
   const hold = (startMs: number, endMs: number, state: Span['state']): void => {
     const last = spans.at(-1)
@@ -64,7 +67,12 @@ export function statesOf({ checks, intervals, owned, windows }: StatesInput): Sp
     }
     for (; index <= last; index++) {
       const startMs = timeOf(checks, run, index)
-      hold(startMs, startMs + Math.min(distanceAfter(checks, run, index), holdMsOf(run, index)), state)
+      const latestMs = startMs + holdMsOf(run, index)
+      const endMs = Math.min(startMs + distanceAfter(checks, run, index), latestMs)
+      // A staleness marker ends a series before the one that continues it has its first check
+      const isMarked = index === checks.counts[run]! - 1 && Number.isNaN(checks.values[run + 1])
+      const nextMs = isMarked ? continuedAtMs({ checks, owned }, others, startMs) : Infinity
+      hold(startMs, nextMs <= latestMs ? Math.max(endMs, nextMs) : endMs, state)
     }
   }
   return withMaintenance(spans, windows)
@@ -76,6 +84,33 @@ export function lastCheckIn(checks: Runs, { startMs, endMs }: HalfOpenRange): nu
   if (run < 0) return null
   const timeMs = timeOf(checks, run, countBefore(checks, run, endMs) - 1)
   return timeMs >= startMs ? timeMs : null
+}
+
+/** The time of the target's next check, if another series has it; otherwise Infinity. */
+function continuedAtMs(series: OwnedChecks, others: readonly OwnedChecks[], timeMs: number): number {
+  const nextMs = smallest(others.map((other) => firstCheckAfter(other, timeMs)))
+  return nextMs < firstCheckAfter(series, timeMs) ? nextMs : Infinity
+}
+
+/** The time of the next check that has a result; Infinity if there is none. */
+function firstCheckAfter({ checks, owned }: OwnedChecks, timeMs: number): number {
+  const fromMs = Math.max(timeMs + 1, owned.startMs)
+  let run = firstRunFrom(checks, fromMs)
+  while (Number.isNaN(checks.values[run])) run++
+  if (run === checks.values.length) return Infinity
+  const checkMs = timeOf(checks, run, countBefore(checks, run, fromMs))
+  return checkMs < owned.endMs ? checkMs : Infinity
+}
+
+/** The first run that does not end before the time; the number of runs if there is none. */
+function firstRunFrom({ lastTimes }: Runs, timeMs: number): number {
+  let low = 0
+  for (let high = lastTimes.length; low < high;) {
+    const middle = (low + high) >>> 1
+    if (lastTimes[middle]! < timeMs) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 function timeOf({ firstTimes, lastTimes, counts }: Runs, run: number, index: number): number {
@@ -103,16 +138,11 @@ function distanceAfter(checks: Runs, run: number, index: number): number {
   return index === count - 1 ? firstTimes[run + 1]! - lastTimes[run]! : distanceAfter(checks, run + 1, index - count)
 }
 
-function recordedMs({ firstTimes, lastTimes, values }: Runs, timeMs: number): number | null {
-  // Finds the first run that does not end before the time
-  let low = 0
-  for (let high = values.length; low < high;) {
-    const middle = (low + high) >>> 1
-    if (lastTimes[middle]! < timeMs) low = middle + 1
-    else high = middle
-  }
-  const isRecorded = low < values.length && firstTimes[low]! <= timeMs && values[low]! > 0
-  return isRecorded ? Math.round(values[low]! * 1000) : null
+function recordedMs(intervals: Runs, timeMs: number): number | null {
+  const { firstTimes, values } = intervals
+  const run = firstRunFrom(intervals, timeMs)
+  const isRecorded = run < values.length && firstTimes[run]! <= timeMs && values[run]! > 0
+  return isRecorded ? Math.round(values[run]! * 1000) : null
 }
 
 /** The interval that the samples around a check show: a distance that occurs twice in a row. */

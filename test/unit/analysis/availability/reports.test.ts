@@ -151,6 +151,21 @@ it('follows a change of another label, if one series begins as the other ends', 
   expect(await check(reportsOf(changed, [], { tenantLabel: 'env' }))).toHaveLength(3)
 })
 
+it.each([
+  ['its name', { instance: 'b' }, { former: { a: 100 } }],
+  ['its team', { instance: 'a', team: 'x' }, {}],
+  ['another label', { instance: 'a', env: 'prod' }, {}],
+])('does not divide an outage during which a target changes %s', async (_, labels, more) => {
+  const outagesIfResumedAt = async (minute: number) => {
+    const stored = [probe({ instance: 'a' }, 0, 100, downIn(90, 110)), probe(labels, minute, now, downIn(90, 110))]
+    const reports = reportsOf(stored, [configured(labels, more)])
+    const { list } = await reports.outages(labels.instance, { days: 1 }, caller)
+    return list.outages.map(({ startMs, endMs }) => (endMs - startMs) / 60_000)
+  }
+  expect(await outagesIfResumedAt(101)).toEqual([20])
+  expect(await outagesIfResumedAt(105), 'after more than two intervals').toEqual([5, 10])
+})
+
 it('counts the servers of a pair once, and the targets of two agents twice', async () => {
   const pair = [
     probe({ instance: 'a', replica: '1' }, 0, 300, downIn(10, 20)),
