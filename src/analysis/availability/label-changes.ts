@@ -4,6 +4,7 @@
 //   env="test"   ────────┤              site="1"   ────────┤
 //   env="prod"           ├────────      site="2"   ─────────────────
 //                one target                        two targets
+import { renameDelayMs } from '../../../protocols/http/targets/changed-targets.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { valuesKey } from '../../core/model/labels.ts'
@@ -12,10 +13,10 @@ import { noMaintenance } from './maintenance/window.ts'
 import type { ReportSource } from './source.ts'
 import type { Target } from './targets.ts'
 
-/** The times in which a target's state is known, in order. */
-type KnownTimes = readonly HalfOpenRange[]
+/** `known`: the times in which a target's state is known, in order. They outlast its last check. */
+type Life = Readonly<{ known: readonly HalfOpenRange[]; lastCheckMs: number }>
 
-/** The old series lingers for some intervals, and the new one may wait for a restart. */
+/** The new series may wait for a restart. */
 const handoverMs = 15 * minuteMs
 
 /** Gives the series of each removed target to the one that continues it. Keeps the order. */
@@ -28,15 +29,9 @@ export async function joinLabelChanges(
     .values()
     .filter((group) => group.length > 1 && group.some(({ isRemoved }) => isRemoved))
     .toArray()
-  const times = await readKnownTimes(source, groups.flat(), range)
+  const lives = await readLives(source, groups.flat(), range)
 
-  const successors = new Map<Target, Target>()
-  for (const group of groups) {
-    for (const target of group.filter(({ isRemoved }) => isRemoved)) {
-      const [next, ...others] = group.filter((other) => continues(times.get(other)!, times.get(target)!))
-      if (next !== undefined && others.length === 0) successors.set(target, next)
-    }
-  }
+  const successors = new Map(groups.flatMap((group) => successorsIn(group, (target) => lives.get(target)!)))
 
   const newestOf = (target: Target): Target => (successors.has(target) ? newestOf(successors.get(target)!) : target)
   const parts = Map.groupBy(targets, newestOf)
@@ -45,32 +40,66 @@ export async function joinLabelChanges(
     .map((target) => ({ ...target, series: parts.get(target)!.flatMap(({ series }) => series) }))
 }
 
+/** Pairs of a removed target and the one that continues it. Where targets ran side by side, none can be told. */
+function successorsIn(group: readonly Target[], lifeOf: (target: Target) => Life): [Target, Target][] {
+  const follows = (later: Target, earlier: Target): boolean => continues(lifeOf(later), lifeOf(earlier))
+  const pairs = group
+    .filter(({ isRemoved }) => isRemoved)
+    .flatMap((target): [Target, Target][] => {
+      // There are several if the labels have soon changed again
+      const candidates = group.filter((other) => follows(other, target))
+      const next = candidates.find((first) => candidates.every((other) => other === first || follows(other, first)))
+      return next === undefined ? [] : [[target, next]]
+    })
+
+  const areRivals = (a: Target, b: Target): boolean =>
+    a !== b && (endsBeside(lifeOf(a), lifeOf(b)) || endsBeside(lifeOf(b), lifeOf(a)))
+  const bySuccessor = Map.groupBy(pairs, ([, next]) => next)
+  return pairs.filter(([target, next]) => !bySuccessor.get(next)!.some(([other]) => areRivals(target, other)))
+}
+
 /** Whether `later` takes over at the end of `earlier`, outlasts it, and has not run beside it before. */
-function continues(later: KnownTimes, earlier: KnownTimes): boolean {
-  const first = earlier[0]
-  const last = earlier.at(-1)
+function continues(later: Life, earlier: Life): boolean {
+  const first = earlier.known[0]
+  const last = earlier.known.at(-1)
   if (first === undefined || last === undefined) return false
 
   // It may have ended as `earlier` began, if a change was taken back
-  const next = later.find(({ endMs }) => endMs > Math.min(first.startMs + handoverMs, last.endMs))
+  const next = later.known.find(({ endMs }) => endMs > Math.min(first.startMs + handoverMs, last.endMs))
   if (next === undefined || next.startMs <= first.startMs) return false
-  return Math.abs(next.startMs - last.endMs) <= handoverMs && later.at(-1)!.endMs > last.endMs
+  const takesOver = next.startMs >= earlier.lastCheckMs - renameDelayMs && next.startMs <= last.endMs + handoverMs
+  return takesOver && later.known.at(-1)!.endMs > last.endMs && !ranMostlyBeside(earlier, later)
 }
 
-async function readKnownTimes(
+/** Tells apart targets whose lives are short, or divided by a restart. */
+function ranMostlyBeside({ known, lastCheckMs }: Life, other: Life): boolean {
+  const timeWithinMs = (times: readonly HalfOpenRange[]): number =>
+    times
+      .map(({ startMs, endMs }) => Math.min(endMs, lastCheckMs) - Math.max(startMs, known[0]!.startMs))
+      .reduce((sumMs, ms) => sumMs + Math.max(0, ms), 0)
+  return timeWithinMs(other.known) > timeWithinMs(known) / 2
+}
+
+/** Whether `other` was running at the last check of a target. */
+function endsBeside({ lastCheckMs }: Life, other: Life): boolean {
+  return other.known.some(({ startMs, endMs }) => startMs <= lastCheckMs && lastCheckMs < endMs)
+}
+
+async function readLives(
   source: ReportSource,
   targets: readonly Target[],
   range: HalfOpenRange,
-): Promise<Map<Target, KnownTimes>> {
-  const times = new Map(targets.map((target): [Target, HalfOpenRange[]] => [target, []]))
+): Promise<ReadonlyMap<Target, Life>> {
+  const lives = new Map(targets.map((target) => [target, { known: [] as HalfOpenRange[], lastCheckMs: -Infinity }]))
   for (const slice of slicesOf(range)) {
-    for await (const { target, spans } of readHistories(source, noMaintenance, targets, slice)) {
-      const known = times.get(target)!
+    for await (const { target, spans, lastChecks } of readHistories(source, noMaintenance, targets, slice)) {
+      const life = lives.get(target)!
+      for (const { atMs } of lastChecks) life.lastCheckMs = Math.max(life.lastCheckMs, atMs)
       for (const { startMs, endMs } of spans) {
-        const continued = known.at(-1)?.endMs === startMs ? known.pop()! : null
-        known.push({ startMs: continued?.startMs ?? startMs, endMs })
+        const continued = life.known.at(-1)?.endMs === startMs ? life.known.pop()! : null
+        life.known.push({ startMs: continued?.startMs ?? startMs, endMs })
       }
     }
   }
-  return times
+  return lives
 }

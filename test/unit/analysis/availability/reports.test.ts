@@ -151,6 +151,25 @@ it('follows a change of another label, if one series begins as the other ends', 
   expect(await check(reportsOf(changed, [], { tenantLabel: 'env' }))).toHaveLength(3)
 })
 
+it('follows a label that is changed twice within minutes', async () => {
+  const withEnv = (env: string, from: number, to = now) => probe({ instance: 'a', env }, from, to)
+  const stored = [withEnv('test', 0, 100), withEnv('prdo', 100, 103), withEnv('prod', 103)]
+  expect(await check(reportsOf(stored))).toEqual(['a: 600/0'])
+})
+
+it('does not join targets that ran side by side', async () => {
+  const atSite = (site: string, from: number, to = now) => probe({ instance: 'a', site }, from, to)
+  const overlapping = [atSite('1', 0, 110), atSite('2', 100)]
+  expect(await check(reportsOf(overlapping))).toEqual(['a removed: 110/0', 'a: 500/0'])
+  const restarted = (site: string, to?: number) => {
+    const [before, after] = [atSite(site, 90, 98), atSite(site, 100, to)]
+    return { ...before, samples: [...before.samples, ...after.samples] }
+  }
+  expect(await check(reportsOf([restarted('1', 102), restarted('2')]))).toEqual(['a removed: 10/0', 'a: 508/0'])
+  const replacedByOne = [atSite('1', 0, 100), atSite('2', 0, 98), atSite('3', 100)]
+  expect(await check(reportsOf(replacedByOne))).toEqual(['a removed: 100/0', 'a removed: 98/0', 'a: 500/0'])
+})
+
 it.each([
   ['its name', { instance: 'b' }, { former: { a: 100 } }],
   ['its team', { instance: 'a', team: 'x' }, {}],
