@@ -120,17 +120,22 @@ function historyOf(
   const windowsOf = ({ labels }: TargetSeries): MaintenanceWindow[] =>
     windows.filter((window) => covers(window, { kind, labels, newestLabels: target.labels }))
 
-  const spansOf = (series: TargetSeries, ofReplica: readonly TargetSeries[]): readonly Span[] => {
-    const checks = checksOf(series)
-    const intervals = runsOf(availabilityMetrics.interval, series.labels)
-    const others = ofReplica.filter((other) => other !== series).map((owned) => ({ checks: checksOf(owned), owned }))
-    const covering = checks.values.includes(0) ? windowsOf(series) : []
-    return statesOf({ checks, intervals, owned: series, others, windows: covering })
+  const spansOfReplica = (replica: readonly TargetSeries[]): readonly Span[] => {
+    const all = replica.map((owned) => ({
+      checks: checksOf(owned),
+      intervals: runsOf(availabilityMetrics.interval, owned.labels),
+      owned,
+    }))
+    const spansOf = (series: (typeof all)[number]): readonly Span[] =>
+      statesOf({
+        ...series,
+        others: all.filter((other) => other !== series),
+        windows: series.checks.values.includes(0) ? windowsOf(series.owned) : [],
+      })
+    return all.map(spansOf).reduce(newestOf)
   }
   const replicas = Map.groupBy(target.series, ({ labels }) => valuesKey(labels, replicaLabels))
-  const spans = Array.from(replicas.values(), (all) =>
-    all.map((series) => spansOf(series, all)).reduce(newestOf),
-  ).reduce(worstOf)
+  const spans = Array.from(replicas.values(), spansOfReplica).reduce(worstOf)
 
   const lastChecks = target.series.flatMap((series) => {
     const range = { startMs: Math.max(series.startMs, slice.startMs), endMs: Math.min(series.endMs, slice.endMs) }

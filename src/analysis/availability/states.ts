@@ -25,7 +25,7 @@ export type StatesInput = Readonly<{
   /** The maintenance windows that cover the target, sorted by start. */
   windows: readonly Window[]
 }>
-type OwnedChecks = Pick<StatesInput, 'checks' | 'owned'>
+type OwnedChecks = Pick<StatesInput, 'checks' | 'intervals' | 'owned'>
 type Window = Readonly<{ id: string; startMs: number; endMs: number }>
 
 const heldIntervals = 2
@@ -67,12 +67,12 @@ export function statesOf({ checks, intervals, owned, others = [], windows }: Sta
     }
     for (; index <= last; index++) {
       const startMs = timeOf(checks, run, index)
-      const latestMs = startMs + holdMsOf(run, index)
-      const endMs = Math.min(startMs + distanceAfter(checks, run, index), latestMs)
+      const holdMs = holdMsOf(run, index)
+      const endMs = startMs + Math.min(distanceAfter(checks, run, index), holdMs)
       // A staleness marker ends a series before the one that continues it has its first check
       const isMarked = index === checks.counts[run]! - 1 && Number.isNaN(checks.values[run + 1])
-      const nextMs = isMarked ? continuedAtMs({ checks, owned }, others, startMs) : Infinity
-      hold(startMs, nextMs <= latestMs ? Math.max(endMs, nextMs) : endMs, state)
+      const handoverMs = isMarked ? handoverAfter({ checks, intervals, owned }, others, startMs, holdMs) : null
+      hold(startMs, Math.max(endMs, handoverMs ?? endMs), state)
     }
   }
   return withMaintenance(spans, windows)
@@ -86,10 +86,19 @@ export function lastCheckIn(checks: Runs, { startMs, endMs }: HalfOpenRange): nu
   return timeMs >= startMs ? timeMs : null
 }
 
-/** The time of the target's next check, if another series has it; otherwise Infinity. */
-function continuedAtMs(series: OwnedChecks, others: readonly OwnedChecks[], timeMs: number): number {
+/** The time of the target's next check, if another series has it within the hold of either; otherwise null. */
+function handoverAfter(
+  own: OwnedChecks,
+  others: readonly OwnedChecks[],
+  timeMs: number,
+  holdMs: number,
+): number | null {
   const nextMs = smallest(others.map((other) => firstCheckAfter(other, timeMs)))
-  return nextMs < firstCheckAfter(series, timeMs) ? nextMs : Infinity
+  if (nextMs >= firstCheckAfter(own, timeMs)) return null
+
+  const { intervals } = others.find((other) => firstCheckAfter(other, timeMs) === nextMs)!
+  const nextHoldMs = heldIntervals * Math.min(recordedMs(intervals, nextMs) ?? 0, intervalMsMax)
+  return nextMs - timeMs <= Math.max(holdMs, nextHoldMs) ? nextMs : null
 }
 
 /** The time of the next check that has a result; Infinity if there is none. */

@@ -175,14 +175,19 @@ it.each([
   ['its team', { instance: 'a', team: 'x' }, {}],
   ['another label', { instance: 'a', env: 'prod' }, {}],
 ])('does not divide an outage during which a target changes %s', async (_, labels, more) => {
-  const outagesIfResumedAt = async (minute: number) => {
-    const stored = [probe({ instance: 'a' }, 0, 100, downIn(90, 110)), probe(labels, minute, now, downIn(90, 110))]
+  const outagesIfResumedAt = async (minute: number, intervalSeconds = 60) => {
+    const stored = [
+      probe({ instance: 'a' }, 0, 100, downIn(90, 110)),
+      probe(labels, minute, now, downIn(90, 110)),
+      series('promhive_target_interval_seconds', labels, minute, now, () => intervalSeconds),
+    ]
     const reports = reportsOf(stored, [configured(labels, more)])
     const { list } = await reports.outages(labels.instance, { days: 1 }, caller)
     return list.outages.map(({ startMs, endMs }) => (endMs - startMs) / 60_000)
   }
   expect(await outagesIfResumedAt(101)).toEqual([20])
   expect(await outagesIfResumedAt(105), 'after more than two intervals').toEqual([5, 10])
+  expect(await outagesIfResumedAt(105, 300), 'with a longer interval').toEqual([20])
 })
 
 it('counts the servers of a pair once, and the targets of two agents twice', async () => {
