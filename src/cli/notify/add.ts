@@ -155,7 +155,7 @@ function draftWith(
   const wanted = audiences.flatMap((audience) => destinations.map((destination) => ({ destination, audience })))
   for (const { destination, audience } of wanted) {
     const planned = addition(version, destination, audience)
-    const text = file.withTeamRoutesAdjusted(editOrExplain(file.path, version.text, planned.edits))
+    const text = file.withTeamRoutesAdjusted(version, editOrExplain(file.path, version.text, planned.edits))
     const { config, problems } = file.load(text)
     printProblems(problems, io)
     if (config === null) return null

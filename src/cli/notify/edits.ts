@@ -238,11 +238,13 @@ export function removal(version: Version, channel: Channel): Readonly<{ edits: Y
   if (others.length === 0) {
     const top = version.config.route
     const receiverEdit: YamlEdit = { kind: 'remove', path: path.slice(0, 2) }
+    const defaults = defaultChannelsOf(version)
     const teamEdits = withoutTeamRoute(top, receiver)
-    if (teamEdits !== null)
-      return { edits: [...teamEdits, receiverEdit], isLast: defaultChannelsOf(version).length === 0 }
+    if (teamEdits !== null) return { edits: [...teamEdits, receiverEdit], isLast: defaults.length === 0 }
     const copyEdits = withoutCopies(top, receiver, routesOfTeams(top))
-    if (copyEdits !== null) return { edits: [...copyEdits, receiverEdit], isLast: false }
+    // PagerDuty has a route of its own even if it is the only default channel
+    const isOnlyDefault = defaults.length === 1 && defaults[0]!.receiver === receiver
+    if (copyEdits !== null) return { edits: [...copyEdits, receiverEdit], isLast: isOnlyDefault }
   }
 
   const isOnlyEntry = !others.some((one) => one.integration === integration)

@@ -145,7 +145,7 @@ export async function remove(name: string, flags: ChannelFlags, io: ToolIo): Pro
       'BAD_REQUEST',
       `${channel.name} is the last channel of the receiver ${channel.receiver}, whose alerts would reach nobody. Add another one first, or give --force`,
     )
-  file.save(file.withTeamRoutesAdjusted(editOrExplain(path, current.text, edits)))
+  file.save(file.withTeamRoutesAdjusted(current, editOrExplain(path, current.text, edits)))
   io.print(oneLine(`Removed ${channel.name} from the receiver ${channel.receiver} in ${path}.`))
   if (name === heartbeatWord) io.print('Turn off the check at its service, or that will notify you.')
   const teamRoute = teamRoutesOf(current.config.route).find(({ receiver }) => receiver === channel.receiver)

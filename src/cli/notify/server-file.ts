@@ -104,10 +104,10 @@ export class ServerFile {
   }
 
   /** Gives the routes of teams in a draft the `continue` that its other routes call for. */
-  withTeamRoutesAdjusted(text: string): string {
+  withTeamRoutesAdjusted(before: Version, text: string): string {
     const { config } = this.load(text)
     if (config === null) return text
-    return editOrExplain(this.path, text, continueEdits(this.current.config.route, config.route))
+    return editOrExplain(this.path, text, continueEdits(before.config.route, config.route))
   }
 
   /**

@@ -295,6 +295,16 @@ describe('a team', () => {
     expect(receiversOf({ ...shop, severity: 'critical' })).toContain('team-shop')
   })
 
+  it('keeps its alerts if its PagerDuty is the first channel, which stays the last default one', async () => {
+    const { notify, receiversOf } = setUp(alertmanagerFile([], 'http://127.0.0.1:1/hidden3'))
+    await notify('add', '--pagerduty=hidden', '--team=shop')
+    expect([shop, {}].map(receiversOf)).toEqual([['team-shop'], ['pagerduty', 'team']])
+
+    expect(await notify('remove', 'pagerduty', '--team=none')).toContain('would reach nobody')
+    await notify('add', hook('a'))
+    expect(await notify('remove', 'pagerduty', '--team=none')).toContain('Removed')
+  })
+
   it('gets an incident of PagerDuty for each machine', async () => {
     const { notify, routesOf } = setUp(currentFile)
     await notify('add', hook('a'), '--team=shop')
