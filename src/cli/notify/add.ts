@@ -23,7 +23,7 @@ import { proxyOf, type ProxyFlags } from '../init/proxy.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { channelsOf, describe } from './channels.ts'
+import { channelsOf, describe, type Channel } from './channels.ts'
 import {
   addition,
   defaultChannelsOf,
@@ -35,6 +35,7 @@ import {
 } from './edits.ts'
 import { ServerFile, type Version } from './server-file.ts'
 import { matcherOf, subjectOf, targetsOf } from './known-targets.ts'
+import { compareLogins } from './logins.ts'
 import { editOrExplain } from './manual-edits.ts'
 import type { ChannelFlags } from './notify.ts'
 import { isTakenLater } from './routes.ts'
@@ -96,6 +97,8 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     for (const { name, receiver } of withSameLogin)
       io.print(oneLine(`Updated ${name} of the receiver ${receiver} too, because it has the same login.`))
   }
+  if (flags['smtp.passwordFile'] !== undefined || flags['ntfy.tokenFile'] !== undefined)
+    for (const note of passwordNotes(draft)) io.print(oneLine(note))
   if (!isChanged) {
     io.print('Nothing was changed.')
     return exitCodes.success
@@ -186,6 +189,24 @@ async function sendTests({ version, additions }: Draft, file: ServerFile, io: To
     if (outcome !== 'passed') return outcome
   }
   return 'passed'
+}
+
+/** Names the channels that may have an outdated password. */
+function passwordNotes({ version: { config }, additions }: Draft): Set<string> {
+  const isAdded = ({ receiver, integration, index }: Channel): boolean =>
+    additions.some(
+      ({ place }) => place.receiver === receiver && place.integration === integration && place.index === index,
+    )
+  const others = channelsOf(config)
+    .filter(isAdded)
+    .flatMap((channel) => compareLogins(config, channel).withOtherPassword)
+  return new Set(
+    others.map(
+      ({ name, receiver }) =>
+        `${name} keeps another password for this login. ` +
+        `To replace it, add that channel again with --receiver=${shellWord(receiver)}`,
+    ),
+  )
 }
 
 const printAll = (routes: readonly RouteOptions[]): string =>

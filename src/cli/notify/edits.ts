@@ -10,6 +10,7 @@ import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { receiverName, settingLines, settingsOf } from '../init/alertmanager-file.ts'
 import type { Destination } from '../init/destinations.ts'
 import { channelsOf, describe, type Channel } from './channels.ts'
+import { compareLogins } from './logins.ts'
 import type { Version } from './server-file.ts'
 import { descendantsOf, routesByMachine, routesForMatcher, withoutCopies } from './routes.ts'
 import { routeForTeam, routesOfTeams, withoutTeamRoute } from './team-routes.ts'
@@ -72,24 +73,22 @@ export function addition(version: Version, destination: Destination, audience: A
   return { edits: [...routeEdits, ...newReceiver, entry], place, isNew: true, withSameLogin: [] }
 }
 
-/**
- * Gives a new password to all entries with that mail server and user, and a new token to all with that topic. They
- * have copies of the old one, which no longer works.
- */
+/** Gives a new password or token to all entries that have a copy of the old one, unless it is for another account. */
 function sharedLoginEdits(
   version: Version,
   updated: Channel,
   destination: Destination,
 ): Readonly<{ channels: readonly Channel[]; edits: readonly YamlEdit[] }> {
+  const { withSameLogin } = compareLogins(version.config, updated)
   const { smarthost, auth_username: user } = destination.options
-  const hasSameLogin = (channel: Channel): boolean => {
-    if (channel.kind !== 'email') return channel.identity === updated.identity
+  const keepsAccount = (channel: Channel): boolean => {
+    if (channel.kind !== 'email') return true
     const entry = version.config.receivers[indexOfReceiver(version, channel.receiver)]!.email_configs[channel.index]!
     return channel.destination === smarthost && entry.auth_username === user
   }
-  const entryOf = (channel: Channel): string => pathOf(version, channel).join('/')
-  const others = channelsOf(version.config).filter((one) => entryOf(one) !== entryOf(updated) && hasSameLogin(one))
+  const others = withSameLogin.filter(keepsAccount)
 
+  const entryOf = (channel: Channel): string => pathOf(version, channel).join('/')
   const isOfPassword = ({ path }: YamlEdit): boolean => /^(auth_password|authorization)/.test(String(path.at(-1)))
   const editsOf = (channel: Channel): YamlEdit[] => completion(version, channel, destination).filter(isOfPassword)
   const channels = others.filter((channel) => editsOf(channel).length > 0)

@@ -209,9 +209,11 @@ describe('a file that is prepared for git', () => {
     await add(channel, 'pass-old')
     await add(`${channel} --team=shop`, 'pass-old')
     await add(`${channel.replace(own, other)} --team=db`, 'pass-other')
+    await add(`${channel.replace(/ann|6/, '8')} --team=web`, 'pass-old')
+    expect(await add(`${channel} --team=pay`, 'pass-own')).toContain('again with --receiver=team-shop')
 
     expect(await add(channel, 'pass-new')).toContain('of the receiver team-shop too')
-    expect(passwords().sort()).toEqual(['pass-new\n', 'pass-other\n'])
+    expect(passwords().sort()).toEqual(['pass-new\n', 'pass-other\n', 'pass-own\n'])
     expect(await add(channel, 'pass-new')).toContain('Nothing was changed')
   })
 })
