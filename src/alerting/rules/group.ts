@@ -556,7 +556,8 @@ export class GroupState {
   }
 
   failures(): RuleFailure[] {
-    return failuresOf(this.options, this.#rules)
+    // Unreadable samples wake a dormant group. When it is dormant again, no evaluation clears the failures of that time
+    return this.isDormant ? [] : failuresOf(this.options, this.#rules)
   }
 
   status(): RuleGroupStatus {

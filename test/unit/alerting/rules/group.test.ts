@@ -16,7 +16,7 @@ const one = vectorOf([{ a: '1' }, 1])
 const none = vectorOf()
 const alert = { kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }
 
-function rigOf(rules) {
+function rigOf(rules, needsMetric?: string) {
   let elapsedMs = 0
   let result = none
   const environment = {
@@ -33,7 +33,7 @@ function rigOf(rules) {
     settings: ruleSettings([], 0),
     places: new EvaluationPlaces(1),
   }
-  const options = { name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules }
+  const options = { name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules, needsMetric }
   environment.store.records.configure(addressesOf(options, 'g'))
   const rig = {
     environment,
@@ -131,4 +131,15 @@ it('alerts resolve when the clock is set back to before samples were missing', a
   rig.startMs -= 60 * minute
   await rig.evaluate(none)
   expect(rig.sent.at(-1).state).toBe('inactive')
+})
+
+it.each([
+  ['dormant', 'pg_up'],
+  ['ordinary', undefined],
+])('the %s group has no failures once samples can be read again', async (_, needsMetric) => {
+  const rig = rigOf([alert], needsMetric)
+  await rig.evaluate(none, { ...none, lacks: ['a shard is down'] })
+  expect(rig.group.failures()).toMatchObject([{ rule: 'A', isBroken: false }])
+  await rig.evaluate(none)
+  expect(rig.group.failures()).toEqual([])
 })
