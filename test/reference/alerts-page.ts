@@ -25,7 +25,7 @@ export function alertsPage(): Files {
     '## Alerts of init',
     paragraph(`These [rules are built in](../built-in-rules.md), and shown with their defaults. \`PushIsStale\` needs a job
       \`pushgateway\`. Only \`Watchdog\` is in a file, which \`--heartbeat\` writes.`),
-    ...[builtInRuleFile({ jobs: ['pushgateway'] }), heartbeatRules].flatMap(describeFile),
+    ...[builtInRuleFile({ hasObjectives: true, jobs: ['pushgateway'] }), heartbeatRules].flatMap(describeFile),
     '### MetricVanished',
     paragraph(`Releases before 0.11 wrote this rule, which reads \`promhive_rule_metric_vanished\`. \`BlindSpot\` reports
       the same fault. [What to do](../${runbookEntry('MetricVanished')}).`),

@@ -116,7 +116,7 @@ it('a client without a browser gets the text of a page that is gone, and a link 
 })
 
 it.each([
-  { name: 'machines and checks', text: builtInRuleFile({ jobs: ['pushgateway'] }) },
+  { name: 'machines and checks', text: builtInRuleFile({ hasObjectives: true, jobs: ['pushgateway'] }) },
   { name: 'the heartbeat', text: heartbeatRules },
   { name: 'a hive', text: read('examples/hive-rules.yml') },
 ])('each alert for $name links to a section that exists', ({ text }) => {

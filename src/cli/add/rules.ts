@@ -1,21 +1,28 @@
 // `promhive rules`: prints the built-in rules of an installation as a rule file.
 import type { RuleGroup, RuleOptions } from '../../alerting/rules/options.ts'
+import { budgetAlerts } from '../../config/built-in-rules/budgets.ts'
 import { asGroups, groupsText } from '../../config/built-in-rules/rule-file.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { finishSteps } from '../../core/base/steps.ts'
 import { hiveRuleGroups } from '../../server/hive/shipped-rules.ts'
 import { loadServerConfig } from '../../server/targets/configuration.ts'
 import { loadInstalledRules } from '../../server/targets/installed-rules.ts'
+import { listTargets } from '../../server/targets/mod.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { targetContext } from './context.ts'
 import { findInstallation } from '../init/installation.ts'
 
 /** @param names the rules to print, even if they are replaced or turned off. If there are none, those in use. */
-export function printRules(names: readonly string[], directory: string | undefined, io: ToolIo): void {
+export async function printRules(names: readonly string[], directory: string | undefined, io: ToolIo): Promise<void> {
   const context = targetContext(findInstallation(directory, io, 'config.file'), io, 'read')
   const config = finishSteps(loadServerConfig(context))
   const { groups, available } = finishSteps(loadInstalledRules(config, context))
-  const inUse = keepRules(groups, ({ origin }) => origin !== undefined)
+  const targets = await listTargets({ ...context, onSkippedFile: () => {} })
+  const hasObjective = targets.some(({ request }) => Boolean(request.objective))
+  const inUse = keepRules(
+    groups,
+    ({ name, origin }) => origin !== undefined && (hasObjective || !budgetAlerts.has(name)),
+  )
 
   const findRule = (name: string): RuleGroup => {
     const [group] = keepRules([...inUse, ...asGroups(available), ...hiveRuleGroups()], (rule) => rule.name === name)

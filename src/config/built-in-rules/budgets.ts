@@ -30,6 +30,9 @@ import { bracketed, range, withoutJoinedLabels, withSettings } from './outage.ts
 import type { BuiltInRule, RuleSettings } from './rule.ts'
 
 export const fastBurnAlert = 'DowntimeBudgetBurnsFast'
+const slowBurnAlert = 'DowntimeBudgetBurnsSlowly'
+/** A rule file has no preconditions, without which these rules are slow even if no check has an objective. */
+export const budgetAlerts: ReadonlySet<string> = new Set([fastBurnAlert, slowBurnAlert])
 
 const { ofCheck: objective, downtime } = objectiveMetrics
 const outageAlerts = 'alertname=~"SiteDown|PortDown|PingFailed|ProbeFailed|TargetDown"'
@@ -151,7 +154,7 @@ export function budgetRules({ downAfterMs }: RuleSettings): BuiltInRule[] {
       summary: `{{ $labels.instance }} keeps failing, and spends ${burnText}`,
     },
     {
-      name: 'DowntimeBudgetBurnsSlowly',
+      name: slowBurnAlert,
       ...burnRule({
         pairs: [slowBurn],
         stepMs: minuteMs,

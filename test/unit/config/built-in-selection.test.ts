@@ -60,7 +60,8 @@ function load(config: object, rules: readonly object[] = [], group = 'own') {
   return { loaded, settings, names: all.map(({ name }) => name), named }
 }
 
-const printed = (settings: object = {}) => parse(builtInRuleFile(settings)).groups.flatMap(({ rules }) => rules)
+const printed = (settings: object = {}) =>
+  parse(builtInRuleFile({ hasObjectives: true, ...settings })).groups.flatMap(({ rules }) => rules)
 const printedExpr = (name: string, settings: object): string =>
   printed(settings).find(({ alert }) => alert === name).expr
 
