@@ -76,7 +76,7 @@ export async function startCompared(
       }
     },
     /** VictoriaMetrics acknowledges samples before queries see them. */
-    flush: async () => void (isVictoria && (await send('/internal/force_flush'))),
+    flush: async () => void (isVictoria && (await send('/internal/force_flush', new Uint8Array()))),
     async value(query: string): Promise<number> {
       const { body } = await send(`/api/v1/query?${new URLSearchParams({ query, nocache: '1' })}`)
       return Number(JSON.parse(String(body)).data.result[0]?.value[1])
@@ -107,7 +107,7 @@ export async function mergeVictoria(server): Promise<void> {
   for (const route of ['force_flush', 'force_merge', 'force_flush']) {
     await sleep(2_000)
     await until('merges have ended', isIdle, 600_000, 500)
-    const { status, body } = await server.send(`/internal/${route}`)
+    const { status, body } = await server.send(`/internal/${route}`, new Uint8Array())
     if (status >= 300) throw new Error(`${route}: ${status} ${body}`)
   }
 }
