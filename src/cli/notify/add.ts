@@ -3,6 +3,7 @@ import { noTeam } from '../../../protocols/http/targets/target-settings.ts'
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { isHeartbeatRoute } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
@@ -64,6 +65,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   }
 
   let draft: Draft = { version: file.current, additions: [] }
+  let refusing: readonly Channel[] = []
   const tryDestinations = async (destinations: readonly Destination[]): Promise<TestOutcome> => {
     if (
       options.proxy !== null &&
@@ -74,8 +76,13 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     const attempt = draftWith(destinations, audiences, file, io)
     if (attempt === null) return 'failed'
     const outcome = flags.test ? await sendTests(attempt, file, io) : 'passed'
-    if (outcome === 'passed') draft = attempt
-    return outcome
+    if (outcome !== 'passed') return outcome
+
+    refusing = flags.test ? await topicsThatRefuse(attempt, file, io) : []
+    const accepted = refusing.length === 0 ? attempt : draftWith(destinations, audiences, file, io, refusing)
+    if (accepted === null) return 'failed'
+    draft = accepted
+    return 'passed'
   }
 
   const givenDestinations = destinationsOf(flags, options)
@@ -97,6 +104,8 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     for (const { name, receiver } of withSameLogin)
       io.print(oneLine(`Updated ${name} of the receiver ${receiver} too, because it has the same login.`))
   }
+  for (const { name, receiver } of refusing)
+    io.print(oneLine(`${name} of the receiver ${receiver} keeps its token, because the test of the new one failed.`))
   if (flags['smtp.passwordFile'] !== undefined || flags['ntfy.tokenFile'] !== undefined)
     for (const note of passwordNotes(draft)) io.print(oneLine(note))
   if (!isChanged) {
@@ -152,12 +161,13 @@ function draftWith(
   audiences: readonly Audience[],
   file: ServerFile,
   io: ToolIo,
+  refusing: readonly Channel[] = [],
 ): Draft | null {
   let version = file.current
   const additions = []
   const wanted = audiences.flatMap((audience) => destinations.map((destination) => ({ destination, audience })))
   for (const { destination, audience } of wanted) {
-    const planned = addition(version, destination, audience)
+    const planned = addition(version, destination, audience, new Set(refusing.map(({ identity }) => identity)))
     const text = file.withTeamRoutesAdjusted(version, editOrExplain(file.path, version.text, planned.edits))
     const { config, problems } = file.load(text)
     printProblems(problems, io)
@@ -189,6 +199,22 @@ async function sendTests({ version, additions }: Draft, file: ServerFile, io: To
     if (outcome !== 'passed') return outcome
   }
   return 'passed'
+}
+
+/** Tests the other topics of ntfy that would get the new token, because a token can be limited to some topics. */
+async function topicsThatRefuse({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<Channel[]> {
+  const testedNames = new Set(additions.map(({ names }) => names))
+  const untested = additions
+    .flatMap(({ withSameLogin }) => withSameLogin)
+    .filter(({ kind, name }) => kind === 'ntfy' && !testedNames.has(name))
+  const refusing: Channel[] = []
+  for (const channels of Map.groupBy(untested, ({ identity }) => identity).values()) {
+    const { name, receiver, integration, index } = channels[0]!
+    io.print(oneLine(`Sending a test notification to ${name}, which has the same old token …`))
+    const outcome = await file.sendTest(version.config, receiver, `${integration}[${index}]`)
+    if (outcome !== 'passed') appendAll(refusing, channels)
+  }
+  return refusing
 }
 
 /** Names the channels that may have an outdated password. */

@@ -40,7 +40,13 @@ const pagerDutyReceiver = 'pagerduty'
 const isMailServerKey = (key: string): boolean =>
   /^(from|hello|smarthost|auth_\w+|require_tls|tls_config|force_implicit_tls)$/.test(key)
 
-export function addition(version: Version, destination: Destination, audience: Audience): Addition {
+/** @param refusing the identities of the channels that keep their token, because the new one does not work for them. */
+export function addition(
+  version: Version,
+  destination: Destination,
+  audience: Audience,
+  refusing: ReadonlySet<string>,
+): Addition {
   const { integration } = destination
   const { receiver, routeEdits } = receiverFor(version, integration, audience)
   const entries = channelsOf(version.config).filter(
@@ -52,7 +58,7 @@ export function addition(version: Version, destination: Destination, audience: A
   if (existing[0] !== undefined) {
     if (existing.length < identities.length)
       throw new PromhiveError('BAD_REQUEST', `${existing[0].name} is notified already. Give only the new addresses`)
-    const shared = sharedLoginEdits(version, existing[0], destination)
+    const shared = sharedLoginEdits(version, existing[0], destination, refusing)
     return {
       edits: [...routeEdits, ...completion(version, existing[0], destination), ...shared.edits],
       place: existing[0],
@@ -66,7 +72,7 @@ export function addition(version: Version, destination: Destination, audience: A
     receiverIndex < version.config.receivers.length
       ? []
       : [{ kind: 'insert', path: ['receivers'], yaml: printYaml({ name: receiver }) }]
-  const yaml = entryText(version, destination)
+  const yaml = entryText(version, destination, receiver)
   const entry: YamlEdit = { kind: 'insert', path: ['receivers', receiverIndex, `${integration}_configs`], yaml }
   const index = (entries.at(-1)?.index ?? -1) + 1
   const place = { receiver, integration, index }
@@ -78,6 +84,7 @@ function sharedLoginEdits(
   version: Version,
   updated: Channel,
   destination: Destination,
+  refusing: ReadonlySet<string>,
 ): Readonly<{ channels: readonly Channel[]; edits: readonly YamlEdit[] }> {
   const { withSameLogin } = compareLogins(version.config, updated)
   const { smarthost, auth_username: user } = destination.options
@@ -86,11 +93,15 @@ function sharedLoginEdits(
     const entry = version.config.receivers[indexOfReceiver(version, channel.receiver)]!.email_configs[channel.index]!
     return channel.destination === smarthost && entry.auth_username === user
   }
-  const others = withSameLogin.filter(keepsAccount)
+  const others = withSameLogin.filter((channel) => keepsAccount(channel) && !refusing.has(channel.identity))
 
   const entryOf = (channel: Channel): string => pathOf(version, channel).join('/')
-  const isOfPassword = ({ path }: YamlEdit): boolean => /^(auth_password|authorization)/.test(String(path.at(-1)))
-  const editsOf = (channel: Channel): YamlEdit[] => completion(version, channel, destination).filter(isOfPassword)
+  const isOfPassword = ({ path }: YamlEdit): boolean => String(path.at(-1)).startsWith('auth_password')
+  const { authorization } = (destination.options['http_config'] ?? {}) as Readonly<{ authorization?: object }>
+  const editsOf = (channel: Channel): YamlEdit[] =>
+    authorization === undefined
+      ? completion(version, channel, destination).filter(isOfPassword)
+      : httpEdits(version, pathOf(version, channel), { authorization })
   const channels = others.filter((channel) => editsOf(channel).length > 0)
   const entries = new Map(channels.map((channel) => [entryOf(channel), channel]))
   return { channels, edits: [...entries.values()].flatMap(editsOf) }
@@ -146,13 +157,14 @@ export function defaultChannelsOf({ config }: Version): Channel[] {
 const isGroupedByMachine = ({ groupBy }: RouteOptions): boolean =>
   groupBy === 'all' || groupBy?.includes('instance') === true
 
-/** An address without a mail server gets that of the first entry which has one, or else inherits that of `global`. */
-function entryText(version: Version, destination: Destination): string {
+/** An address without a mail server gets that of its receiver, or of the first entry, or inherits that of `global`. */
+function entryText(version: Version, destination: Destination, receiver: string): string {
   const { integration, options } = destination
   const settings = settingsOf(destination)
   if (integration !== 'email' || 'smarthost' in options) return settingLines(settings).join('\n')
 
-  const [model] = channelsOf(version.config).filter(({ kind }) => kind === 'email')
+  const addresses = channelsOf(version.config).filter(({ kind }) => kind === 'email')
+  const model = addresses.find((one) => one.receiver === receiver) ?? addresses[0]
   // These are copied as written, so that a reference to a file or a variable stays one
   const serverLines = (model === undefined ? [] : pairsAt(version, pathOf(version, model)))
     .filter(({ key }) => isMailServerKey(key.text) && !(key.text in options))

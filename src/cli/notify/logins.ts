@@ -14,7 +14,8 @@ function loginOf({ receivers }: AlertmanagerConfig, channel: Channel): Login | n
     return { account: JSON.stringify([smarthost, auth_username]), password: [auth_password, auth_password_file] }
   }
   if (channel.kind !== 'ntfy') return null
-  return { account: channel.identity, password: webhook_configs[channel.index]!.http_config?.authorization ?? null }
+  const http = webhook_configs[channel.index]!.http_config
+  return { account: channel.identity, password: http?.authorization ?? http?.basic_auth ?? http?.oauth2 ?? null }
 }
 
 /**

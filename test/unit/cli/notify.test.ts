@@ -1,6 +1,10 @@
 // `promhive notify` and the advice of `promhive check`, on files. test/e2e/notify.test.ts sends notifications.
+import { once } from 'node:events'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Route } from '../../../src/alerting/alertmanager/routing/route.ts'
 import { moveTemplates } from '../../../src/cli/git/moved-templates.ts'
@@ -68,7 +72,7 @@ route:
 
 const currentFile = alertmanagerFile(destinationsOf({ email: 'ops@example.org' }), 'http://127.0.0.1:1/hidden3')
 
-function setUp(text: string, flags: readonly string[] = []) {
+function setUp(text: string, flags: readonly string[] = [], addFlags: readonly string[] = ['--no-test']) {
   const { path: directory, remove } = temporaryDirectory()
   onTestFinished(remove)
   const path = join(directory, 'alertmanager.yml')
@@ -84,7 +88,7 @@ function setUp(text: string, flags: readonly string[] = []) {
   const notify = async (verb: string, ...words: string[]): Promise<string> => {
     const lines: string[] = []
     const print = (line: string): void => void lines.push(line)
-    const args = [verb, `--directory=${directory}`, ...words, ...(verb === 'add' ? ['--no-test'] : [])]
+    const args = [verb, `--directory=${directory}`, ...words, ...(verb === 'add' ? addFlags : [])]
     await notifyCommand({ ...io, print, printError: print }, () => {})
       .parseAsync(args, { from: 'user' })
       .catch((thrown) => print(`FAILED: ${thrown.message}`))
@@ -218,6 +222,35 @@ describe('a file that is prepared for git', () => {
   })
 })
 
+it('gives a new token of ntfy only to the topics that accept it', async () => {
+  const tokens = new Map<string, string>()
+  const server = createServer((request, response) => {
+    void json(request).then((body) => {
+      const token = tokens.get((body as { topic: string }).topic)
+      response.writeHead(token === undefined || request.headers.authorization === `Bearer ${token}` ? 200 : 403).end()
+    })
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const { notify, directory } = setUp(alertmanagerFile([], 'http://127.0.0.1:1/hidden3'), [], [])
+  const add = (topic: string, team: string, token?: string): Promise<string> => {
+    const flags = [`--ntfy=http://127.0.0.1:${(server.address() as AddressInfo).port}/${topic}`, `--team=${team}`]
+    if (token === undefined) return notify('add', ...flags)
+    tokens.set(topic, token)
+    writeFileSync(join(directory, token), token)
+    return notify('add', ...flags, `--ntfy.token-file=${join(directory, token)}`)
+  }
+
+  await add('ops', 'none')
+  await add('ops', 'db')
+  expect(await add('ops', 'none', 'old')).toContain('of the receiver team-db too')
+  await add('shop', 'shop', 'old')
+  await add('web', 'web', 'old')
+  tokens.set('web', 'own')
+  expect(await add('shop', 'shop', 'own')).toContain('of the receiver team keeps its token')
+  expect((await notify('test')).match(/: sent|FAILED/g)).toEqual(Array(4).fill(': sent'))
+})
+
 describe('a team', () => {
   const hook = (name: string): string => `--webhook=http://127.0.0.1:1/hidden-${name}`
   const shop = { team: 'shop' }
@@ -305,6 +338,13 @@ describe('a team', () => {
     expect(await notify('remove', 'pagerduty', '--team=none')).toContain('would reach nobody')
     await notify('add', hook('a'))
     expect(await notify('remove', 'pagerduty', '--team=none')).toContain('Removed')
+  })
+
+  it('uses its own mail server for a further address', async () => {
+    const { notify, config } = setUp(olderFile)
+    await notify('add', '--email=ann@example.org', '--smtp.server=127.0.0.1:2', '--team=shop')
+    await notify('add', '--email=bob@example.org', '--team=shop')
+    expect(config().receivers.at(-1)!.email_configs[1]).toMatchObject({ smarthost: '127.0.0.1:2', auth_username: '' })
   })
 
   it('gets an incident of PagerDuty for each machine', async () => {
