@@ -1,13 +1,13 @@
 // Finds the runs of a cron job in the samples of its check. Each new time of its last report is a run.
 //
-//   late      a check has seen its deadline pass. The report that follows belongs to the last such run
+//   late      a check has seen its deadline pass. A report belongs to the last such run until the next one is due
 //   failed    any other report whose time has not become that of the last success
 //   on time   the rest
 import type { CronRuns } from '../../../protocols/http/availability/reports.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import type { Runs } from '../../core/model/runs/sample-runs.ts'
 
-type CronMetric = 'deadline' | 'missed' | 'lastReport' | 'lastSuccess'
+type CronMetric = 'deadline' | 'missed' | 'nextRun' | 'lastReport' | 'lastSuccess'
 /** The samples of these metrics (series.ts), whose values are times in seconds, and when they belong to the job. */
 export type CronSamples = Readonly<Record<CronMetric, Runs> & { owned: HalfOpenRange }>
 export type CronRun = Readonly<{ atMs: number; result: keyof CronRuns }>
@@ -23,7 +23,20 @@ export function cronRunsOf(samples: readonly CronSamples[]): CronRun[] {
   const missed = Array.from(missedMs, (atMs): CronRun => ({ atMs, result: 'late' }))
 
   const events = [...missed, ...reports].sort((a, b) => a.atMs - b.atMs)
-  return events.filter(({ result }, i) => result === 'late' || events[i - 1]?.result !== 'late')
+  const nextRuns = [...lastSeenByValue(samples, 'nextRun')].sort(([, aMs], [, bMs]) => aMs - bMs)
+  return events.filter(({ atMs, result }, i) => {
+    const previous = events[i - 1]
+    return result === 'late' || previous?.result !== 'late' || isOfNextRun(atMs, previous.atMs, nextRuns)
+  })
+}
+
+/**
+ * Whether a report came after the time that the last check before it has recorded for the next run.
+ * @param nextRuns each with the time of the last check that has seen it, and sorted by that.
+ */
+function isOfNextRun(reportMs: number, missedMs: number, nextRuns: readonly (readonly [number, number])[]): boolean {
+  const [fromMs, seenMs] = nextRuns.findLast(([, ms]) => ms <= reportMs) ?? [Infinity, -Infinity]
+  return seenMs >= missedMs && reportMs >= fromMs
 }
 
 /**

@@ -85,9 +85,9 @@ export async function* readHistories(
 }
 
 function metricsOf({ kind }: Target): string[] {
-  const { up, probe, interval, deadline, missed, lastReport, lastSuccess } = availabilityMetrics
+  const { up, probe, interval, deadline, missed, nextRun, lastReport, lastSuccess } = availabilityMetrics
   if (isScraped(kind)) return [up, interval]
-  return kind === 'cron' ? [probe, interval, deadline, missed, lastReport, lastSuccess] : [probe, interval]
+  return kind === 'cron' ? [probe, interval, deadline, missed, nextRun, lastReport, lastSuccess] : [probe, interval]
 }
 
 /** Null if there are more than `runsMax`. The targets must need the same metrics. */
@@ -157,6 +157,7 @@ function cronRunsIn(
   const samples = target.series.map((series) => ({
     deadline: runsOf(availabilityMetrics.deadline, series.labels),
     missed: runsOf(availabilityMetrics.missed, series.labels),
+    nextRun: runsOf(availabilityMetrics.nextRun, series.labels),
     lastReport: runsOf(availabilityMetrics.lastReport, series.labels),
     lastSuccess: runsOf(availabilityMetrics.lastSuccess, series.labels),
     owned: series,

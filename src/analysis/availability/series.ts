@@ -1,6 +1,7 @@
 // The series from which availability is computed. Retention rules keep exactly these for long.
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { formerNameMetric } from '../../../protocols/http/targets/changed-targets.ts'
+import { nextRunMetric } from '../../core/model/cron/next-run-metric.ts'
 import { targetMetrics } from '../../core/model/targets/target-series.ts'
 
 export const availabilityMetrics = {
@@ -14,9 +15,10 @@ export const availabilityMetrics = {
   scrapeCause: targetMetrics.cause,
   interval: targetMetrics.interval,
   formerName: formerNameMetric,
-  /** These four tell the runs of a cron job. */
+  /** These five tell the runs of a cron job. */
   deadline: checkMetrics.deadline,
   missed: checkMetrics.missed,
+  nextRun: nextRunMetric,
   lastReport: checkMetrics.lastReport,
   lastSuccess: checkMetrics.lastSuccess,
 } as const

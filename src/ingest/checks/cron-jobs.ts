@@ -3,9 +3,10 @@
 import type { CronRecord, CronReport, RecordedTiming } from '../../../protocols/bus/cron-records.ts'
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { printIsoSeconds } from '../../core/base/time/text.ts'
+import { nextRunMetric } from '../../core/model/cron/next-run-metric.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { cronDeadline, extensionMsMax, type CronDeadline, type Downtime, type WaitStart } from './cron-deadline.ts'
-import { lastDueMs } from './cron-runs.ts'
+import { lastDueMs, nextRunFromMs } from './cron-runs.ts'
 import { describeTiming, optionsOfTiming, parseTiming, type TimingOptions } from './cron-timing.ts'
 import type { CronCheck } from './definition.ts'
 import { down, up, type CheckMetric, type CheckResult, type Verdict } from './result.ts'
@@ -103,8 +104,11 @@ export class CronJobs {
       [checkMetrics.postponed, deadlineMs > usualMs ? (deadlineMs - usualMs) / 1000 : 0],
     ]
     if (nowMs > deadlineMs) {
-      const missedMs = lastDueMs(job.timing, usualMs - job.graceMs, nowMs - job.graceMs) + job.graceMs
-      metrics.push([checkMetrics.missed, Math.max(missedMs, deadlineMs) / 1000])
+      const dueMs = lastDueMs(job.timing, usualMs - job.graceMs, nowMs - job.graceMs)
+      metrics.push(
+        [checkMetrics.missed, Math.max(dueMs + job.graceMs, deadlineMs) / 1000],
+        [nextRunMetric, nextRunFromMs(job.timing, job.graceMs, dueMs) / 1000],
+      )
     }
     if (lastReport !== null) metrics.push([checkMetrics.lastReport, lastReport.atMs / 1000])
     if (lastSuccess !== null) metrics.push([checkMetrics.lastSuccess, lastSuccess.atMs / 1000])

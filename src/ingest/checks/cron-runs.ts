@@ -46,6 +46,13 @@ export function lastDueMs(timing: CronTiming, dueMs: number, beforeMs: number): 
   return lastMs
 }
 
+/** From when a report belongs to the run after the one that was due at `dueMs`. */
+export function nextRunFromMs(timing: CronTiming, graceMs: number, dueMs: number): number {
+  // An interval is measured between reports, so a run that is quicker than the last one reports early
+  const aheadMs = timing.kind === 'interval' ? graceMs : earlyMs(expressionOf(timing).distances().shortestMs)
+  return nextDueMs(timing, dueMs) - aheadMs
+}
+
 /** How long before the start of a run a report counts for that run. */
 const earlyMs = (gapMs: number): number => Math.min(Math.floor(gapMs / 5), earlyMsMax)
 

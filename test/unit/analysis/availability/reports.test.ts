@@ -251,6 +251,32 @@ it('counts the runs of a cron job', async () => {
   expect(report.targets[0].runs!.total).toEqual({ onTime: 2, late: 3, failed: 1 })
 })
 
+it.each([
+  ['punctual', 205, { onTime: 2, late: 2, failed: 1 }],
+  ['late', 194, { onTime: 1, late: 2, failed: 1 }],
+])('tells a skipped run from a late one, if the next report is %s', async (_, second, total) => {
+  // It is due every 100 minutes, with a grace of 10: success, silence, success, silence, failure
+  const job = { instance: 'backup' }
+  const reportsAt = [5, second, second + 200]
+  const last =
+    (times: number[], offset = 0) =>
+    (minute: number) =>
+      at(times.findLast((time) => time <= minute)! + offset) / 1000
+  const end = second + 250
+  const nextRun = (minute: number) => at(minute < second ? 195 : second + 190) / 1000
+  const whileLate = (minute: number) => (minute >= second && minute <= second + 110 ? NaN : nextRun(minute))
+  const stored = [
+    probe(job),
+    series('promhive_check_last_report_timestamp_seconds', job, 5, end, last(reportsAt)),
+    series('promhive_check_last_success_timestamp_seconds', job, 5, end, last([5, second])),
+    series('promhive_check_deadline_timestamp_seconds', job, 5, end, last(reportsAt, 110)),
+    series('promhive_check_next_run_timestamp_seconds', job, 116, second + 200, whileLate),
+  ]
+  const reports = reportsOf(stored, [configured(job, { kind: 'cron' })])
+  const { report } = await reports.report({ period: { days: 1 } }, caller)
+  expect(report.targets[0].runs!.total).toEqual(total)
+})
+
 it('does not count a missed run again when a late job gets another grace', async () => {
   // It is due at 100, 200 and so on. At 250, its grace changes from 10 to 20
   const job = { instance: 'backup' }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { checkMetrics } from '../../../../protocols/http/checks.ts'
+import { nextRunMetric } from '../../../../src/core/model/cron/next-run-metric.ts'
 import { cronDeadline } from '../../../../src/ingest/checks/cron-deadline.ts'
 import { CronJobs } from '../../../../src/ingest/checks/cron-jobs.ts'
 import { parseCheck } from '../../../../src/ingest/checks/definition.ts'
@@ -155,6 +156,16 @@ it.each([
   at(0).report(check, 0)
   const missed = hours.map((hour) => new Map(at(hour).judge(check).metrics).get(checkMetrics.missed))
   expect(missed).toEqual(missedHours.map((hour) => hour && hour * 3_600))
+})
+
+it.each([
+  ['an interval', job, [26, 27, 49, 51], [undefined, 46, 46, 70]],
+  ['working days', scheduled('0 4 * * 1-5'), [5, 6, 30], [undefined, 28 - 2 / 60, 100 - 2 / 60]],
+])('says from when a report of a late job belongs to its next run, for %s', (_, check, hours, nextHours) => {
+  const { at } = nodeOf()
+  at(0).report(check, 0)
+  const next = hours.map((hour) => new Map(at(hour).judge(check).metrics).get(nextRunMetric))
+  expect(next).toEqual(nextHours.map((hour) => hour && Math.round(hour * 3_600)))
 })
 
 function deadlineHour(jobs: CronJobs, check): number {
