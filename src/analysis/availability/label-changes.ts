@@ -11,7 +11,7 @@ import { valuesKey } from '../../core/model/labels.ts'
 import { readHistories, slicesOf } from './histories.ts'
 import { noMaintenance } from './maintenance/window.ts'
 import type { ReportSource } from './source.ts'
-import type { Target } from './targets.ts'
+import { dividedByTeam, ignoredLabelsOf, type Target } from './targets.ts'
 
 /** `known`: the times in which a target's state is known, in order. They outlast its last check. */
 type Life = Readonly<{ known: readonly HalfOpenRange[]; lastCheckMs: number }>
@@ -22,9 +22,10 @@ const handoverMs = 15 * minuteMs
 /** Gives the series of each removed target to the one that continues it. Keeps the order. */
 export async function joinLabelChanges(
   source: ReportSource,
-  targets: readonly Target[],
+  byLabels: readonly Target[],
   range: HalfOpenRange,
 ): Promise<Target[]> {
+  const targets = await separateTeams(source, byLabels, range)
   const groups = Map.groupBy(targets, ({ labels }) => valuesKey(labels, ['job', 'instance', source.tenantLabel]))
     .values()
     .filter((group) => group.length > 1 && group.some(({ isRemoved }) => isRemoved))
@@ -38,6 +39,34 @@ export async function joinLabelChanges(
   return targets
     .filter((target) => !successors.has(target))
     .map((target) => ({ ...target, series: parts.get(target)!.flatMap(({ series }) => series) }))
+}
+
+/** Series that differ only in their team are taken for one target. That is wrong if they ran side by side. */
+async function separateTeams(
+  source: ReportSource,
+  targets: readonly Target[],
+  range: HalfOpenRange,
+): Promise<Target[]> {
+  const ignoredLabels = ignoredLabelsOf(source)
+  const partsByTarget = new Map(
+    targets
+      .filter(({ series }) => series.length > 1)
+      .map((target) => [target, dividedByTeam(target, ignoredLabels)] as const)
+      .filter(([, parts]) => parts.length > 1),
+  )
+  const lives = await readLives(source, [...partsByTarget.values()].flat(), range)
+  return targets.flatMap((target) => {
+    const parts = partsByTarget.get(target) ?? []
+    const areSeveral = parts.some((a) => parts.some((b) => a !== b && ranSideBySide(lives.get(a)!, lives.get(b)!)))
+    return areSeveral ? parts : [target]
+  })
+}
+
+/** Whether `other` was running at the end of a life, and for longer than a handover explains. */
+function ranSideBySide(life: Life, other: Life): boolean {
+  const earlier = { ...life, lastCheckMs: life.lastCheckMs - renameDelayMs }
+  const ranBefore = endsBeside(earlier, life) && endsBeside(earlier, other)
+  return endsBeside(life, other) && (ranBefore || ranMostlyBeside(life, other))
 }
 
 /** Pairs of a removed target and the one that continues it. Where targets ran side by side, none can be told. */

@@ -72,6 +72,19 @@ function idOf(identity: Labels): string {
   return `${hash}-${instance.toBase64({ alphabet: 'base64url', omitPadding: true })}`
 }
 
+/** Makes a target of the series of each team. All but the one of its present team are removed. */
+export function dividedByTeam(target: Target, ignoredLabels: ReadonlySet<string>): Target[] {
+  const byTeam = Map.groupBy(target.series, ({ labels }) => teamOf(labels))
+  if (!target.isRemoved) byTeam.getOrInsert(teamOf(target.labels), [])
+  return Array.from(byTeam, ([team, series]) => {
+    if (!target.isRemoved && team === teamOf(target.labels)) return { ...target, series }
+    // Unlike `team`, this label also changes the id if the team is ''
+    const id = idOf(withLabel(withoutLabels(target.labels, ignoredLabels), '__former_team__', `team ${team}`))
+    const labels = withLabel(target.labels, teamLabel, team)
+    return { ...target, id, labels, isRemoved: true, configured: null, series }
+  }).sort((a, b) => compareLabels(a.labels, b.labels))
+}
+
 /** Null if the text is no id. */
 export function instanceOfId(text: string): string | null {
   const encoded = /^[0-9a-f]{12}-((?:[\w-]{4})*(?:[\w-]{2,3})?)$/.exec(text)?.[1]

@@ -136,6 +136,24 @@ it('follows a change of the team, but keeps apart what two teams have at once', 
   expect(await check(reportsOf(moved, [], { tenantLabel: 'team' }))).toEqual(['a x removed: 100/0', 'a y: 500/0'])
 })
 
+it('keeps apart what two teams had at once, after one has removed its target', async () => {
+  const ofTeam = (team: string, from: number, to = now) =>
+    probe({ instance: 'a', team }, from, to, team === 'x' ? downIn(0, now) : undefined)
+  const reports = reportsOf([ofTeam('x', 0, 100), ofTeam('y', 0)])
+  expect(await check(reports)).toEqual(['a x removed: 0/100', 'a y: 600/0'])
+  expect(await check(reports, { teams: ['y'] })).toEqual(['a y: 600/0'])
+  const { report } = await reports.report({ period: { days: 1 } }, caller)
+  expect(await check(reports, { targets: [report.targets[0].id] })).toEqual(['a x removed: 0/100'])
+
+  expect(await check(reportsOf([ofTeam('x', 0, 100), ofTeam('y', 90)]))).toEqual(['a x removed: 0/100', 'a y: 510/0'])
+  const bothRemoved = [ofTeam('x', 0, 100), ofTeam('y', 0, 100)]
+  expect(await check(reportsOf(bothRemoved))).toEqual(['a x removed: 0/100', 'a y removed: 100/0'])
+
+  const [start, rest] = [ofTeam('y', 0, 20), ofTeam('y', 580)]
+  const takenBack = [{ ...start, samples: [...start.samples, ...rest.samples] }, ofTeam('x', 20, 580)]
+  expect(await check(reportsOf(takenBack))).toEqual(['a y: 40/560'])
+})
+
 it('follows a change of another label, if one series begins as the other ends', async () => {
   const withEnv = (env: string, from: number, to = now) => probe({ instance: 'a', env }, from, to, downIn(10, 20))
   const changed = [withEnv('1', 0, 101), withEnv('2', 100, 200), withEnv('3', 205)]
