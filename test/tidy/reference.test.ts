@@ -36,8 +36,9 @@ it('lists every metric of ours that the sources or the shipped alerts name', () 
   const notMetrics = new Set([checkAnnotation, targetDownAnnotation, waitsLabel, ...Object.keys(withoutJoinedLabels)])
   const names = [...inSources, ...inAlerts].filter((name) => !notMetrics.has(name))
   // The metrics of checks belong to their targets, and not to the server
-  const page =
-    read('docs/reference/metrics.md') + read('docs/reference/checks.md') + read('docs/reference/objectives.md')
+  const page = ['metrics', 'checks', 'objectives', 'availability']
+    .map((name) => read(`docs/reference/${name}.md`))
+    .join('')
 
   expect(names.length).toBeGreaterThan(80)
   expect(names.filter((name) => !page.includes(`| \`${name}\` |`))).toEqual([])
