@@ -127,6 +127,19 @@ it('does not give the history of a name to the target that takes it', async () =
   expect(await check(reports, { targets: ['a'] })).toEqual(['a: 0/499'])
 })
 
+it('does not let the target that takes a name divide the outage of the renamed one', async () => {
+  const [old, taken] = [probe({ instance: 'a' }, 0, 100, downIn(90, now)), probe({ instance: 'a' }, 101)]
+  const stored = [
+    { ...old, samples: [...old.samples, ...taken.samples] },
+    probe({ instance: 'b' }, 100, now, downIn(0, 110)),
+  ]
+  const reports = reportsOf(stored, [
+    configured({ instance: 'a' }),
+    configured({ instance: 'b' }, { former: { a: 100.5 } }),
+  ])
+  expect(await check(reports, { targets: ['b'] })).toEqual(['b: 580/20'])
+})
+
 it('follows a change of the team, but keeps apart what two teams have at once', async () => {
   const moved = [probe({ instance: 'a', team: 'x' }, 0, 100), probe({ instance: 'a', team: 'y' }, 100)]
   const twins = [probe({ instance: 'b', team: 'x' }), probe({ instance: 'b', team: 'y' }, 0, now, downIn(0, 5))]
