@@ -20,6 +20,8 @@ export const checkMetrics = {
   postponed: 'promhive_check_postponed_seconds',
   /** While a cron job is late: the deadline of the newest run that it has not reported. */
   missed: 'promhive_check_missed_deadline_timestamp_seconds',
+  /** While a cron job is late: the time from which a report belongs to its next run, and not to the missed one. */
+  nextRun: 'promhive_check_next_run_timestamp_seconds',
   /** Absent until a cron job has reported. */
   lastReport: 'promhive_check_last_report_timestamp_seconds',
   /** Absent until a cron job has succeeded. */

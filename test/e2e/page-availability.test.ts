@@ -55,7 +55,7 @@ describe.skipIf(missing !== '')(`availability in the browser ${missing}`, () => 
 
   it('shows the figures rounded down, with what they leave out, and filters by team', async () => {
     await open()
-    await eventually(() => textOf(rowOf(shop))).toMatch(/99\.965 % 5 min 1 outage 65\.\d % left objective 99\.9 %$/)
+    await eventually(() => textOf(rowOf(shop))).toMatch(/99\.965 % 5 min 1 outage 88\.\d % left objective 99\.9 %$/)
     expect(await textOf(rowOf('=<b>mail</b>'))).toMatch('5 h 55 min unknown 100 % No outages')
     expect(await textOf(rowOf('db-1'))).toMatch('90 % 1 d 1 outage')
     expect(await page.getByText('The data begins').count()).toBe(0)

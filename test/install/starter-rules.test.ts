@@ -127,7 +127,7 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
 it('the alert for held retention rules fires after two days, across a restart and a change of the reason', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  writeFileSync(join(path, 'machines.yml'), builtInRuleFile())
+  writeFileSync(join(path, 'machines.yml'), builtInRuleFile({ only: /^RetentionRulesHeld$/ }))
   const input_series = Object.entries({ space: '1+0x100 0 1+0x100 0+0x400', members: '0+0x202 1+0x400' }).map(
     ([reason, values]) => ({ series: `promhive_retention_rules_held{instance="a", reason="${reason}"}`, values }),
   )

@@ -1,7 +1,6 @@
 // The series from which availability is computed. Retention rules keep exactly these for long.
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { formerNameMetric } from '../../../protocols/http/targets/changed-targets.ts'
-import { nextRunMetric } from '../../core/model/cron/next-run-metric.ts'
 import { targetMetrics } from '../../core/model/targets/target-series.ts'
 
 export const availabilityMetrics = {
@@ -18,7 +17,7 @@ export const availabilityMetrics = {
   /** These five tell the runs of a cron job. */
   deadline: checkMetrics.deadline,
   missed: checkMetrics.missed,
-  nextRun: nextRunMetric,
+  nextRun: checkMetrics.nextRun,
   lastReport: checkMetrics.lastReport,
   lastSuccess: checkMetrics.lastSuccess,
 } as const

@@ -3,7 +3,6 @@
 import type { CronRecord, CronReport, RecordedTiming } from '../../../protocols/bus/cron-records.ts'
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { printIsoSeconds } from '../../core/base/time/text.ts'
-import { nextRunMetric } from '../../core/model/cron/next-run-metric.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { cronDeadline, extensionMsMax, type CronDeadline, type Downtime, type WaitStart } from './cron-deadline.ts'
 import { lastDueMs, nextRunFromMs } from './cron-runs.ts'
@@ -107,7 +106,7 @@ export class CronJobs {
       const dueMs = lastDueMs(job.timing, usualMs - job.graceMs, nowMs - job.graceMs)
       metrics.push(
         [checkMetrics.missed, Math.max(dueMs + job.graceMs, deadlineMs) / 1000],
-        [nextRunMetric, nextRunFromMs(job.timing, job.graceMs, dueMs) / 1000],
+        [checkMetrics.nextRun, nextRunFromMs(job.timing, job.graceMs, dueMs) / 1000],
       )
     }
     if (lastReport !== null) metrics.push([checkMetrics.lastReport, lastReport.atMs / 1000])

@@ -2,7 +2,6 @@
 import { checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { smallest } from '../../core/base/extremes.ts'
-import { nextRunMetric } from '../../core/model/cron/next-run-metric.ts'
 import { localCauses, type Probe, type Validity } from '../../core/ports/prober.ts'
 
 export type CheckResult = Readonly<{
@@ -53,7 +52,7 @@ export const checkMetricHelp = {
   [checkMetrics.deadline]: 'When the cron job counts as late.',
   [checkMetrics.postponed]: 'How much later the deadline is because the server was down.',
   [checkMetrics.missed]: 'The deadline of the newest run that the late cron job has not reported.',
-  [nextRunMetric]: 'From when a report of the late cron job belongs to its next run.',
+  [checkMetrics.nextRun]: 'From when a report of the late cron job belongs to its next run.',
   [checkMetrics.lastReport]: 'When the cron job has last reported.',
   [checkMetrics.lastSuccess]: 'When the cron job has last reported success.',
 } as const

@@ -4,8 +4,13 @@ import { ruleFileText } from '../../../src/config/built-in-rules/rule-file.ts'
 import { defaultDiskPercent, defaultDownAfterMs } from '../../../src/config/built-in-rules/rule.ts'
 import { builtInRules } from '../../../src/config/built-in-rules/table.ts'
 
-export function builtInRuleFile({ jobs = [] as string[], hasObjectives = false, ...settings } = {}): string {
+export function builtInRuleFile({
+  jobs = [] as string[],
+  hasObjectives = false,
+  only = /./,
+  ...settings
+} = {}): string {
   const defaults = { downAfterMs: defaultDownAfterMs, diskPercent: defaultDiskPercent, scrapeIntervalMs: 15_000 }
   const rules = builtInRules({ ...defaults, ...settings, jobs: new Set(jobs) })
-  return ruleFileText(rules.filter(({ name }) => hasObjectives || !budgetAlerts.has(name)))
+  return ruleFileText(rules.filter(({ name }) => only.test(name) && (hasObjectives || !budgetAlerts.has(name))))
 }

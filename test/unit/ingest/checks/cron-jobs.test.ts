@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest'
 import { checkMetrics } from '../../../../protocols/http/checks.ts'
-import { nextRunMetric } from '../../../../src/core/model/cron/next-run-metric.ts'
 import { cronDeadline } from '../../../../src/ingest/checks/cron-deadline.ts'
 import { CronJobs } from '../../../../src/ingest/checks/cron-jobs.ts'
 import { parseCheck } from '../../../../src/ingest/checks/definition.ts'
@@ -164,7 +163,7 @@ it.each([
 ])('says from when a report of a late job belongs to its next run, for %s', (_, check, hours, nextHours) => {
   const { at } = nodeOf()
   at(0).report(check, 0)
-  const next = hours.map((hour) => new Map(at(hour).judge(check).metrics).get(nextRunMetric))
+  const next = hours.map((hour) => new Map(at(hour).judge(check).metrics).get(checkMetrics.nextRun))
   expect(next).toEqual(nextHours.map((hour) => hour && Math.round(hour * 3_600)))
 })
 
