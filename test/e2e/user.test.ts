@@ -196,7 +196,8 @@ it('gives a CI system a token that can only mark its own deployments', { timeout
 
   expect(await status(ci, `PATCH /api/annotations/${own.id}`, { text: 'Deployed 2.4' })).toBe(200)
   const refused = [`DELETE /api/annotations/${other.id}`, 'GET /api/annotations', 'GET /api/v1/query?query=up']
-  for (const operation of [...refused, 'POST /alertmanager/api/v2/silences']) expect(await status(ci, operation)).toBe(403)
+  for (const operation of [...refused, 'POST /alertmanager/api/v2/silences'])
+    expect(await status(ci, operation)).toBe(403)
   expect(await status(editor, `DELETE /api/annotations/${own.id}`)).toBe(200)
 
   const replaced = tokenIn(await promhive('user password ci'))

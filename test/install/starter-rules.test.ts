@@ -89,7 +89,8 @@ const missing = skipReason('promtool')
 it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  writeFileSync(join(path, 'machines.yml'), builtInRuleFile({ jobs: ['sites'] }))
+  const only = new RegExp(`^(${Object.keys(labels).join('|')})$`)
+  writeFileSync(join(path, 'machines.yml'), builtInRuleFile({ jobs: ['sites'], only }))
   const tests = cases.map(([series, summaries]) => ({
     interval: '1m',
     input_series: Object.entries(series).map(([name, values]) => ({

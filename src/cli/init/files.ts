@@ -18,13 +18,20 @@ import { heartbeatRules, ownRules } from './starter-rules.ts'
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
 function notificationFiles({ destinations, heartbeatUrl, heartbeatProxyUrl }: Setup): NewFile[] {
-  const { text: withSecrets, messages } = moveTemplates(alertmanagerFile(destinations, heartbeatUrl, heartbeatProxyUrl))!
+  const { text: withSecrets, messages } = moveTemplates(
+    alertmanagerFile(destinations, heartbeatUrl, heartbeatProxyUrl),
+  )!
   const { text, added } = moveSecrets(withSecrets, [], () => true)
   return [
     // It stays private, because people may add secrets to it
     { path: 'alertmanager.yml', purpose: 'whom to notify', text, isSecret: true },
     { path: messagesFile, purpose: 'the texts of notifications', text: messages },
-    ...added.map((one) => ({ path: one.file, purpose: 'a secret of a channel', text: `${one.text}\n`, isSecret: true })),
+    ...added.map((one) => ({
+      path: one.file,
+      purpose: 'a secret of a channel',
+      text: `${one.text}\n`,
+      isSecret: true,
+    })),
   ]
 }
 
