@@ -69,7 +69,7 @@ function ranSideBySide(life: Life, other: Life): boolean {
   return endsBeside(life, other) && (ranBefore || ranMostlyBeside(life, other))
 }
 
-/** Pairs of a removed target and the one that continues it. Where targets ran side by side, none can be told. */
+/** Pairs of a removed target and the one that continues it. Targets that ran side by side give no pair. */
 function successorsIn(group: readonly Target[], lifeOf: (target: Target) => Life): [Target, Target][] {
   const follows = (later: Target, earlier: Target): boolean => continues(lifeOf(later), lifeOf(earlier))
   const pairs = group

@@ -66,7 +66,7 @@ export class RunsBuilder {
   }
 }
 
-/** A single sample has any distance. */
+/** Whether the samples of a run are this many seconds apart on average. True for a run of one sample. */
 function hasDistance(firstMs: number, lastMs: number, count: number, seconds: number): boolean {
   return count === 1 || wholeSeconds((lastMs - firstMs) / (count - 1)) === seconds
 }
