@@ -31,6 +31,10 @@ export function textOf(isValid: (value: string) => boolean, description: string)
   return (value, path) => (typeof value === 'string' && isValid(value) ? value : fail(path, `not ${description}`))
 }
 
+export function oneOf<const T extends string>(values: readonly T[]): Shape<T> {
+  return textOf((value) => values.includes(value as T), `one of ${values.join(', ')}`) as Shape<T>
+}
+
 /** Replaces a missing member by a default. */
 export function withDefault<T>(shape: Shape<T>, defaultValue: T): Shape<T> {
   return (value, path) => (value === undefined ? defaultValue : shape(value, path))

@@ -2,7 +2,7 @@
 import type { RecordKind } from '../../../../cluster/shared-state/records.ts'
 import { maintenanceLimits } from '../../../../protocols/http/availability/maintenance.ts'
 import { parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
-import { integer, list, object, text, textOf, withDefault, type Shape } from '../../../core/base/shape.ts'
+import { integer, list, object, oneOf, text, withDefault, type Shape } from '../../../core/base/shape.ts'
 import { dayMs } from '../../../core/base/time/units.ts'
 import type { MaintenanceWindow } from './window.ts'
 
@@ -13,15 +13,12 @@ const nullable =
   (value, path) =>
     value === null ? null : shape(value, path)
 
-const oneOf = <T extends string>(...values: T[]): Shape<T> =>
-  textOf((value) => values.includes(value as T), `one of ${values.join(' ')}`) as Shape<T>
-
 export const windowKind: RecordKind<MaintenanceWindow> = {
   key: 'maintenance',
   shape: object({
     id: text,
-    origin: oneOf('silence', 'schedule', 'mark'),
-    matcherSets: list(list(object({ name: text, kind: oneOf('=', '!=', '=~', '!~'), value: text }))),
+    origin: oneOf(['silence', 'schedule', 'mark']),
+    matcherSets: list(list(object({ name: text, kind: oneOf(['=', '!=', '=~', '!~']), value: text }))),
     startMs: integer,
     endMs: integer,
     author: text,
@@ -31,7 +28,7 @@ export const windowKind: RecordKind<MaintenanceWindow> = {
     updatedNanos: withDefault(integer, 0),
     unmarked: nullable(object({ author: text, reason: text, atMs: integer })),
     externalLabels: list(text),
-    outageRules: list(object({ metric: oneOf('up', 'probe_success'), labels: list(text) })),
+    outageRules: list(object({ metric: oneOf(['up', 'probe_success']), labels: list(text) })),
   }),
   idOf: ({ id }) => id,
   supersedes,

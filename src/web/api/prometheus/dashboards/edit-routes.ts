@@ -14,7 +14,7 @@ import {
 import type { Place } from '../../../../../protocols/http/dashboards/grid.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { limits } from '../../../../core/base/limits.ts'
-import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../../../core/base/shape.ts'
+import { count, fail, flag, list, object, oneOf, text, withDefault, type Shape } from '../../../../core/base/shape.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
@@ -144,8 +144,6 @@ const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | u
 const numberOrNull: Shape<number | null> = (value, position) =>
   value === null || Number.isFinite(value) ? (value as number | null) : fail(position, 'not a number')
 const threshold = object({ color: text, value: numberOrNull })
-const oneOf = (names: readonly string[]): Shape<string> =>
-  textOf((name) => names.includes(name), `one of ${names.join(', ')}`)
 const mapping = object({
   kind: oneOf(['value', 'range', 'regex', 'special']),
   match: text,
