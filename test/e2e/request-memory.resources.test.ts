@@ -62,9 +62,20 @@ describe('every route that takes a body refuses one that does not fit', () => {
   /** These have a fixed limit of a few KiB, which a body reaches first. */
   const fixedLimits = [
     [/\/cron\//, /^413 .* 4096 bytes/],
+    [/\/maintenance/, /^413 .* 16384 bytes/],
     [/\/added_targets/, /^413 .* 32768 bytes/],
+    [/\/annotations/, /^413 .* 65536 bytes/],
   ]
   const probe = new URL('../support/interface-probe.js', import.meta.url).href
+
+  async function addAnnotation(address) {
+    const response = await fetch(`http://${address}/api/annotations`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ text: 'Deployed' }),
+    })
+    return (await response.json()).id
+  }
 
   it.each([
     [
@@ -104,8 +115,10 @@ describe('every route that takes a body refuses one that does not fit', () => {
       )
       const unlimited = []
       for (const [, method, path] of routes) {
+        // An annotation that does not exist is refused before the body is read
+        const name = path === '/api/annotations/:name' ? await addAnnotation(address) : '0'
         const request = requests.get(formats.find(([pattern]) => pattern.test(path))[1])
-        const response = await send(`http://${address}${path.replace(':name', '0').replace('*', 'job/a')}`, {
+        const response = await send(`http://${address}${path.replace(':name', name).replace('*', 'job/a')}`, {
           ...request,
           method,
         })
