@@ -1,9 +1,11 @@
-// Real faults of databases, each on servers of its own, and the one alert that each must cause.
+// Real faults of databases, each on servers of its own, and the one alert that each must cause. They start in the
+// order of their list, which begins with the slowest.
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { minuteMs } from '../../../src/core/base/time/units.ts'
+import { until } from '../processes.ts'
 import { root } from '../server.ts'
 import type { Database } from './database.ts'
 import { isMariadb, Mysql } from './mysql.ts'
@@ -22,11 +24,15 @@ export type Fault = Readonly<{
 }>
 
 /** A primary and a replica, which have been seen replicating. */
-async function pair<T extends Database & { replica(): Promise<T> }>(primary: T, watch: Watch): Promise<[T, T]> {
+async function pair<T extends Database & { replica(): Promise<T> }>(
+  primary: T,
+  watch: Watch,
+  { seenForMs = 4 * minuteMs } = {},
+): Promise<[T, T]> {
   const replica = await primary.replica()
   await watch(primary, 'primary')
   await watch(replica, 'replica')
-  await sleep(4 * minuteMs)
+  await sleep(seenForMs)
   return [primary, replica]
 }
 
@@ -68,7 +74,18 @@ async function wrongLogin([primary, replica]: readonly [Postgres, Postgres]): Pr
   return () => logInAs('postgres')
 }
 
-const postgresFaults: readonly Fault[] = [
+export const postgresFaults: readonly Fault[] = [
+  {
+    name: 'postgres-replay-paused',
+    alert: 'PostgresReplicaBehind',
+    async cause(watch) {
+      const server = await Postgres.primary()
+      server.keepWorking()
+      const [, replica] = await pair(server, watch, { seenForMs: 0 })
+      await replica.send('SELECT pg_wal_replay_pause()')
+      return () => replica.send('SELECT pg_wal_replay_resume()')
+    },
+  },
   {
     name: 'postgres-primary-stops',
     alert: 'PostgresDown',
@@ -99,17 +116,6 @@ const postgresFaults: readonly Fault[] = [
       const primary = await Postgres.primary()
       await watch(await primary.replica(["recovery_min_apply_delay = '4h'"]), 'delayed')
       return wrongLogin(await pair(primary, watch))
-    },
-  },
-  {
-    name: 'postgres-replay-paused',
-    alert: 'PostgresReplicaBehind',
-    async cause(watch) {
-      const server = await Postgres.primary()
-      server.keepWorking()
-      const [, replica] = await pair(server, watch)
-      await replica.send('SELECT pg_wal_replay_pause()')
-      return () => replica.send('SELECT pg_wal_replay_resume()')
     },
   },
   {
@@ -171,7 +177,17 @@ const mariadbWithoutRight: Fault = {
   },
 }
 
-const mysqlFaults: readonly Fault[] = [
+export const mysqlFaults: readonly Fault[] = [
+  {
+    name: 'mysql-replica-locked',
+    alert: 'MysqlReplicaBehind',
+    async cause(watch) {
+      const [primary, replica] = await pair(await Mysql.primary(), watch, { seenForMs: 0 })
+      await until('the replica has the table', () => replica.send('SELECT count(*) FROM shop.orders'))
+      primary.keepWorking()
+      return held(replica, 1, 'LOCK TABLES shop.orders READ; DO sleep(7200)')
+    },
+  },
   {
     name: 'mysql-primary-stops',
     alert: 'MysqlDown',
@@ -204,15 +220,6 @@ const mysqlFaults: readonly Fault[] = [
       return () => setAccount('UNLOCK')
     },
   },
-  {
-    name: 'mysql-replica-locked',
-    alert: 'MysqlReplicaBehind',
-    async cause(watch) {
-      const [primary, replica] = await pair(await Mysql.primary(), watch)
-      primary.keepWorking()
-      return held(replica, 1, 'LOCK TABLES shop.orders READ; DO sleep(7200)')
-    },
-  },
 ]
 
 async function failedSave(server: Redis): Promise<Repair> {
@@ -224,7 +231,16 @@ async function failedSave(server: Redis): Promise<Repair> {
   }
 }
 
-const redisFaults: readonly Fault[] = [
+export const redisFaults: readonly Fault[] = [
+  {
+    name: 'redis-memory-nearly-full',
+    alert: 'RedisMemoryNearLimit',
+    async cause(watch) {
+      const [primary] = await pair(await Redis.primary(['--maxmemory', '20000000']), watch)
+      await primary.fill((usedBytes) => usedBytes > 18_900_000)
+      return () => primary.send('FLUSHALL')
+    },
+  },
   {
     name: 'redis-primary-stops',
     alert: 'RedisDown',
@@ -244,15 +260,6 @@ const redisFaults: readonly Fault[] = [
       const repair = await failedSave(server)
       const waited = sleep(7 * minuteMs)
       return () => waited.then(repair)
-    },
-  },
-  {
-    name: 'redis-memory-nearly-full',
-    alert: 'RedisMemoryNearLimit',
-    async cause(watch) {
-      const [primary] = await pair(await Redis.primary(['--maxmemory', '20000000']), watch)
-      await primary.fill((usedBytes) => usedBytes > 18_900_000)
-      return () => primary.send('FLUSHALL')
     },
   },
   {
@@ -283,5 +290,3 @@ const redisFaults: readonly Fault[] = [
     },
   },
 ]
-
-export const faults: readonly Fault[] = [...postgresFaults, ...mysqlFaults, ...redisFaults]

@@ -1,6 +1,8 @@
 // A server from `promhive init` with all its defaults, whose notifications go to a webhook.
 import { execFile } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
@@ -9,9 +11,10 @@ import { Process, temporaryDirectory, until } from '../processes.ts'
 import { node, program } from '../server.ts'
 
 type Strings = Readonly<Record<string, string>>
-export type NotifiedAlert = Readonly<{ status: string; labels: Strings; annotations: Strings }>
+type NotifiedAlert = Readonly<{ status: string; labels: Strings; annotations: Strings }>
 
-export async function startMonitor() {
+/** @param forByAlert built-in alerts that get another `for`, in a copy of their rule. */
+export async function startMonitor(forByAlert: Strings = {}) {
   const directory = temporaryDirectory()
   const promhive = (...args: string[]) => promisify(execFile)(node, [program, ...args], { cwd: directory.path })
   const [webhookPort, port, alertmanagerPort] = [await freePort(), await freePort(), await freePort()]
@@ -40,17 +43,35 @@ export async function startMonitor() {
     `--web.listen-address=127.0.0.1:${port}`,
     `--alertmanager.web.listen-address=127.0.0.1:${alertmanagerPort}`,
   )
+  for (const [alert, duration] of Object.entries(forByAlert)) {
+    const { stdout } = await promhive('rules', alert)
+    writeFileSync(join(directory.path, `rules/${alert}.yml`), stdout.replace(/ for: \w+/, ` for: ${duration}`))
+  }
   const server = new Process('env', [`--chdir=${directory.path}`, node, program, 'start'])
   const url = `http://127.0.0.1:${port}`
   await until('the server is ready', async () => (await fetch(`${url}/-/ready`)).ok, 180_000, 500)
 
+  async function api(path: string, parameters: Strings = {}) {
+    const body = await (await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`)).json()
+    if (body.status !== 'success') throw new Error(`${path} ${JSON.stringify(parameters)}: ${body.error}`)
+    return body.data
+  }
+  let added: Promise<unknown> = Promise.resolve()
+
   return {
-    changes,
-    promhive,
-    async api(path: string, parameters: Strings = {}) {
-      const body = await (await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`)).json()
-      if (body.status !== 'success') throw new Error(`${path} ${JSON.stringify(parameters)}: ${body.error}`)
-      return body.data
+    api,
+    /** Adds one exporter at a time, as a person would. */
+    add: (address: string, ...flags: string[]) =>
+      (added = added.catch(() => {}).then(() => promhive('add', address, ...flags))),
+    /** What was notified about the jobs, such as `firing RedisDown`. */
+    changesOf: (...jobs: string[]): string[] =>
+      changes
+        .filter(({ labels }) => jobs.includes(labels.job))
+        .map(({ status, labels }) => `${status} ${labels.alertname}`),
+    /** The labels of the jobs' pending and firing alerts. */
+    async alertsOf(...jobs: string[]): Promise<Strings[]> {
+      const { alerts } = await api('alerts')
+      return alerts.map(({ labels }) => labels).filter(({ job }) => jobs.includes(job))
     },
     async stop(): Promise<void> {
       await server.stop('SIGKILL')
@@ -60,3 +81,5 @@ export async function startMonitor() {
     },
   }
 }
+
+export type Monitor = Awaited<ReturnType<typeof startMonitor>>

@@ -1,4 +1,4 @@
-// A real MariaDB or MySQL 8.4, with a binary log.
+// A real MariaDB or MySQL 8.4, with a binary log. MYSQLD_EXPORTER names another exporter than Debian's.
 import { join } from 'node:path'
 import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
 import { Database, exporterPassword } from './database.ts'
@@ -6,8 +6,9 @@ import { Database, exporterPassword } from './database.ts'
 /** The directory with MySQL's programs. Without it, the server is MariaDB. */
 const mysqlBin = process.env['MYSQL_BIN']
 export const isMariadb = mysqlBin === undefined
-export const mysqlServer = mysqlBin === undefined ? '/usr/sbin/mariadbd' : join(mysqlBin, 'mysqld')
-export const mysqlExporter = process.env['MYSQLD_EXPORTER'] ?? 'prometheus-mysqld-exporter'
+const mysqlServer = mysqlBin === undefined ? '/usr/sbin/mariadbd' : join(mysqlBin, 'mysqld')
+const mysqlExporter = process.env['MYSQLD_EXPORTER'] ?? 'prometheus-mysqld-exporter'
+export const mysqlPrograms = [mysqlServer, mysqlExporter]
 
 export class Mysql extends Database {
   protected readonly pingText = 'SELECT 1'

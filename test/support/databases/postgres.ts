@@ -1,12 +1,14 @@
-// A real PostgreSQL with the settings of `initdb`.
+// A real PostgreSQL with the settings of `initdb`. POSTGRES_BIN names the directory of another one than Debian's, and
+// POSTGRES_EXPORTER another exporter.
 import { appendFileSync, globSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
 import type { Process } from '../processes.ts'
 import { Database, exporterPassword } from './database.ts'
 
-export const postgresBin = process.env['POSTGRES_BIN'] ?? globSync('/usr/lib/postgresql/*/bin').at(-1) ?? ''
+const postgresBin = process.env['POSTGRES_BIN'] ?? globSync('/usr/lib/postgresql/*/bin').at(-1) ?? ''
 export const postgresExporter = process.env['POSTGRES_EXPORTER'] ?? 'prometheus-postgres-exporter'
+export const postgresPrograms = [join(postgresBin, 'initdb'), postgresExporter]
 
 export class Postgres extends Database {
   protected readonly pingText = 'SELECT 1'

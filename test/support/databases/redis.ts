@@ -1,11 +1,12 @@
-// A real Redis with its default settings.
+// A real Redis with its default settings. REDIS_SERVER and REDIS_EXPORTER name other programs than Debian's.
 import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
 import { Database, exporterPassword } from './database.ts'
 
-export const redisServer = process.env['REDIS_SERVER'] ?? 'redis-server'
-export const redisExporter = process.env['REDIS_EXPORTER'] ?? 'prometheus-redis-exporter'
+const redisServer = process.env['REDIS_SERVER'] ?? 'redis-server'
+const redisExporter = process.env['REDIS_EXPORTER'] ?? 'prometheus-redis-exporter'
+export const redisPrograms = [redisServer, 'redis-cli', redisExporter]
 
 const exporterRights =
   '+ping +info +config|get +client|setname +command|info +slowlog|get +slowlog|len +latency|latest +latency|histogram'

@@ -1,6 +1,9 @@
 // A server from `promhive init` with its defaults, in a sandbox. Its notifications go to a webhook.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { expect } from 'vitest'
+import { serviceFile } from '../../../src/config/built-in-rules/service-files.ts'
+import { minuteMs } from '../../../src/core/base/time/units.ts'
 import { node, program } from '../server.ts'
 import { responds } from './programs.ts'
 import type { Sandbox } from './sandbox.ts'
@@ -13,7 +16,12 @@ createServer(async (request, response) => {
 }).listen(8300, '127.0.0.1')
 `
 
-export async function startMonitor(sandbox: Sandbox) {
+/** A sandbox shares its CPUs, memory and disk with whatever else runs. */
+const alertsOfTheHost = ['CpuBusy', 'MemoryAlmostFull', 'BlindSpot failing-disk']
+
+/** @param reportsKills whether to list kills for memory, which the kernel counts for the whole host. */
+export async function startMonitor(sandbox: Sandbox, { reportsKills = false } = {}) {
+  const ignored = reportsKills ? alertsOfTheHost : [...alertsOfTheHost, 'ProcessKilledForMemory']
   const promhive = (args: string) => sandbox.run(`cd monitor && ${node} ${program} ${args}`)
   const start = async (): Promise<void> => {
     await sandbox.start('promhive', `env --chdir=monitor ${node} ${program} start`)
@@ -26,7 +34,8 @@ export async function startMonitor(sandbox: Sandbox) {
   await promhive('init --webhook=http://127.0.0.1:8300/ --no-test --ports=1')
   await start()
 
-  return {
+  const monitor = {
+    ignored,
     promhive,
     start,
     async api(path: string, parameters: Readonly<Record<string, string>> = {}) {
@@ -46,8 +55,31 @@ export async function startMonitor(sandbox: Sandbox) {
           changes.push([status, labels.alertname, subject].join(' ').trim())
         states.set(JSON.stringify(labels), status)
       }
-      // The sandbox shares its CPUs, memory and disk with whatever else runs
-      return changes.filter((change) => !/CpuBusy|MemoryAlmostFull|BlindSpot failing-disk/.test(change))
+      return changes.filter((change) => !ignored.some((alert) => change.includes(alert)))
+    },
+    /** Waits until each of the alerts was notified with the status. */
+    notifies: (status: string, alerts: readonly string[], minutes: number) =>
+      expect
+        .poll(() => monitor.notified(), { timeout: minutes * minuteMs, interval: 5_000 })
+        .toEqual(expect.arrayContaining(alerts.map((alert) => `${status} ${alert}`))),
+    /** Waits until the alerts have resolved. Each must have fired once, and no other. */
+    async resolvesExactly(alerts: readonly string[], minutes: number): Promise<void> {
+      await monitor.notifies('resolved', alerts, minutes)
+      const expected = alerts.flatMap((alert) => [`firing ${alert}`, `resolved ${alert}`])
+      expect(monitor.notified().sort()).toEqual(expected.sort())
+    },
+    /** The titles of the panels without a series. */
+    async emptyPanels(service: string, instance: string): Promise<string[]> {
+      const values = { instance, __rate_interval: '1m', __range_s: '3600', __range: '1h' }
+      const empty = []
+      for (const { title, queries } of serviceFile(service, 'dashboard.yml').rows.flatMap(({ panels }) => panels)) {
+        const query = Object.values(queries)[0].replaceAll(/\$(\w+)/g, (_, name) => values[name])
+        if ((await monitor.api('query', { query })).result.length === 0) empty.push(title)
+      }
+      return empty
     },
   }
+  return monitor
 }
+
+export type Monitor = Awaited<ReturnType<typeof startMonitor>>

@@ -1,6 +1,14 @@
 // Real services with their exporters, in a sandbox, under a light load.
-import { until } from '../processes.ts'
+import { missingPrograms, until } from '../processes.ts'
 import type { Sandbox } from './sandbox.ts'
+
+export const webPrograms = ['nginx', 'prometheus-nginx-exporter', 'haproxy']
+export const machinePrograms = ['prometheus-node-exporter', 'systemctl', 'mkfs.ext4']
+export const containerPrograms = ['cadvisor', 'dockerd', 'docker', 'containerd', 'busybox']
+
+/** Why the programs cannot run in a sandbox, or nothing. */
+export const missingForSandbox = (...programs: string[]): string =>
+  process.getuid?.() === 0 ? missingPrograms('curl', ...programs) : 'skipped: it needs root'
 
 export const responds = (sandbox: Sandbox, url: string) =>
   until(url, () => sandbox.run(`curl -fsS ${url}`), 90_000, 500)
@@ -142,6 +150,21 @@ export async function startWebServers(sandbox: Sandbox): Promise<void> {
   for (const port of [9113, 8404]) await responds(sandbox, `http://127.0.0.1:${port}/metrics`)
 }
 
+/** A small disk with 256 inodes, at /run/disks/NAME. */
+async function mountDisk(sandbox: Sandbox, name: string, options: string): Promise<void> {
+  await sandbox.run(`truncate -s 16M ${name}.img && mkfs.ext4 -q -N 256 ${name}.img && mkdir -p /run/disks/${name}`)
+  await sandbox.run(`mount -o loop,errors=remount-ro,${options} ${name}.img /run/disks/${name}`)
+}
+
+/** Lets the kernel kill a process that exceeds the memory limit of its control group. */
+export async function overrunMemory(sandbox: Sandbox): Promise<void> {
+  const version1 = 'cd /sys/fs/cgroup/memory && mkdir hog && cd hog && echo 16M > memory.limit_in_bytes'
+  // In version 2, a group with processes cannot pass a controller on, so the limit is that of the whole sandbox
+  const version2 = 'cd /sys/fs/cgroup && echo 1G > memory.max'
+  const limit = `if [ -d /sys/fs/cgroup/memory ]; then ${version1}; else ${version2}; fi`
+  await sandbox.run(`sh -c '${limit} && echo $$ > cgroup.procs && exec tail /dev/zero'; [ $? = 137 ]`)
+}
+
 /** A systemd with the unit `backup`, which fails while `backup-fails` exists, and three disks below /run/disks. */
 export async function startMachine(sandbox: Sandbox): Promise<void> {
   sandbox.write('units/idle.target', '[Unit]\n')
@@ -154,10 +177,8 @@ export async function startMachine(sandbox: Sandbox): Promise<void> {
   await sandbox.start('systemd', `env ${environment} /lib/systemd/systemd --user --unit=idle.target`)
   await until('systemd runs', () => sandbox.run('systemctl start backup && echo started'), 30_000, 500)
 
-  for (const [name, options] of Object.entries({ data: 'rw', mail: 'rw', archive: 'ro' })) {
-    await sandbox.run(`truncate -s 16M ${name}.img && mkfs.ext4 -q -N 256 ${name}.img && mkdir -p /run/disks/${name}`)
-    await sandbox.run(`mount -o loop,errors=remount-ro,${options} ${name}.img /run/disks/${name}`)
-  }
+  for (const [name, options] of Object.entries({ data: 'rw', mail: 'rw', archive: 'ro' }))
+    await mountDisk(sandbox, name, options)
   await start(sandbox, 'node-exporter')
   await responds(sandbox, 'http://127.0.0.1:9100/metrics')
 }
