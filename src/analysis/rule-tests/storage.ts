@@ -19,14 +19,14 @@ import { labelsKey, printLabels } from '../../core/model/labels.ts'
 import { formatFloatF } from '../../core/model/number-text.ts'
 import { isStale } from '../../core/model/staleness.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
-import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../promql/engine.ts'
-import { parseExpr, parseMetricSelector, printProblem } from '../../promql/parse/parse.ts'
+import { matrixSeries, vectorSamplesOf } from '../../promql/engine.ts'
+import { parseMetricSelector, printProblem } from '../../promql/parse/parse.ts'
 import type { ScriptProblem } from '../../promql/promqltest/script.ts'
 import { parseScript } from '../../promql/promqltest/script.ts'
 import { parseSequence } from '../../promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../promql/promqltest/storage.ts'
-import type { QueryValue } from '../../promql/result.ts'
 import type { QueryFunction, QueryVector } from '../../alerting/rules/querying.ts'
+import { TestQueries, type QueryOptions } from './queries.ts'
 
 /** A storage whose series grow as time passes, with an engine. */
 export interface RuleTestStorage {
@@ -58,14 +58,11 @@ export type OpenRuleTestStorage = (
 type LoadedSeries = Readonly<{ labels: Labels; samples: readonly LoadedSample[] }>
 type LoadedSample = Readonly<{ timeMs: number; value: number; histogram: Histogram | null }>
 
-const lookbackMs = 5 * 60_000
-const samplesMax = 50_000_000
-
 /** Series start at `startMs`, with one sample for each interval. */
 export const openRuleTestStorage: OpenRuleTestStorage = (script, options) => {
   const { value: series, problem } = parseLoad(script, options.startMs, options.valuesMax)
   if (problem !== null) return failure(problem)
-  return success(new TestStorage(series, options.defaultSubqueryStepMs, options.features))
+  return success(new TestStorage(series, options))
 }
 
 /** The series of a `load` command. */
@@ -113,18 +110,16 @@ class TestStorage implements RuleTestStorage, Appender {
   readonly #memory = new MemoryStorage()
   /** The input series. `next` is the index of the first sample that is not readable yet. */
   readonly #inputs: { readonly head: SeriesHead; readonly samples: readonly LoadedSample[]; next: number }[]
-  readonly #defaultSubqueryStepMs: number
-  readonly #features: PromqlFeatures
+  readonly #queries: TestQueries
   /** The newest sample of each series. New samples must be later. */
   readonly #heads = new Map<string, SeriesHead>()
   /** The series that rules have opened, by the number that `open` has returned. */
   readonly #handles = new Map<SeriesHandle, SeriesHead>()
   #lastHandle = 0
 
-  constructor(series: readonly LoadedSeries[], defaultSubqueryStepMs: number, features: PromqlFeatures) {
+  constructor(series: readonly LoadedSeries[], options: QueryOptions) {
     this.#inputs = series.map(({ labels, samples }) => ({ head: this.#headOf(labels), samples, next: 0 }))
-    this.#defaultSubqueryStepMs = defaultSubqueryStepMs
-    this.#features = features
+    this.#queries = new TestQueries(this.#memory, options)
   }
 
   get appender(): Appender {
@@ -157,7 +152,7 @@ class TestStorage implements RuleTestStorage, Appender {
   }
 
   dump(timeMs: number): string {
-    const allSeries = matrixSeries(this.#evaluate('{__name__=~".+"}[100y]', timeMs, new AbortController().signal))
+    const allSeries = matrixSeries(this.#queries.run('{__name__=~".+"}[100y]', timeMs, new AbortController().signal))
     const lines = allSeries.flatMap(({ labels, times, values, histogramTimes, histograms }) => [
       `${printLabels(labels)} =>`,
       ...Array.from(times, (ms, i) => `${formatFloatF(values[i]!)} @[${ms}]`),
@@ -166,23 +161,8 @@ class TestStorage implements RuleTestStorage, Appender {
     return lines.join('\n')
   }
 
-  #evaluate(text: string, timeMs: number, signal: AbortSignal): QueryValue {
-    const { expr, problems } = parseExpr(text, this.#features)
-    if (expr === null) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
-    const budget = new Budget({ samplesMax, isCanceled: () => signal.aborted })
-    const planned = plan(expr, {
-      startMs: timeMs,
-      endMs: timeMs,
-      stepMs: 0,
-      lookbackMs,
-      defaultSubqueryStepMs: this.#defaultSubqueryStepMs,
-      features: this.#features,
-    })
-    return runQuery(planned, this.#memory, budget).value
-  }
-
   #queryVector(text: string, timeMs: number, signal: AbortSignal): QueryVector {
-    const value = this.#evaluate(text, timeMs, signal)
+    const value = this.#queries.run(text, timeMs, signal)
     if (value.kind !== 'vector' && value.kind !== 'scalar') {
       throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
     }

@@ -25,6 +25,10 @@ type StoredSeries = {
 export class MemoryStorage implements SeriesSource {
   readonly #series = new Map<string, StoredSeries>()
 
+  get seriesCount(): number {
+    return this.#series.size
+  }
+
   clear(): void {
     this.#series.clear()
   }
