@@ -1,7 +1,7 @@
 // A server from `promhive init` with its defaults, in a sandbox. Its notifications go to a webhook.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import { serviceFile } from '../../../src/config/built-in-rules/service-files.ts'
 import { minuteMs } from '../../../src/core/base/time/units.ts'
 import { node, program } from '../server.ts'
@@ -58,10 +58,14 @@ export async function startMonitor(sandbox: Sandbox, { reportsKills = false } = 
       return changes.filter((change) => !ignored.some((alert) => change.includes(alert)))
     },
     /** Waits until each of the alerts was notified with the status. */
-    notifies: (status: string, alerts: readonly string[], minutes: number) =>
-      expect
-        .poll(() => monitor.notified(), { timeout: minutes * minuteMs, interval: 5_000 })
-        .toEqual(expect.arrayContaining(alerts.map((alert) => `${status} ${alert}`))),
+    async notifies(status: string, alerts: readonly string[], minutes: number): Promise<void> {
+      const expected = expect.arrayContaining(alerts.map((alert) => `${status} ${alert}`))
+      // Unlike `expect.poll`, this works in concurrent tests
+      await vi.waitFor(() => expect(monitor.notified()).toEqual(expected), {
+        timeout: minutes * minuteMs,
+        interval: 5_000,
+      })
+    },
     /** Waits until the alerts have resolved. Each must have fired once, and no other. */
     async resolvesExactly(alerts: readonly string[], minutes: number): Promise<void> {
       await monitor.notifies('resolved', alerts, minutes)
