@@ -197,6 +197,7 @@ export class RuleManager {
       ownAlertmanager,
       updateOutages: (rule, slotMs) => outages.update(rule, slotMs),
       nameOf: (group) => sharedName(group, this.#endingCounts),
+      isTurnedOff: (name) => this.#options?.turnedOff?.includes(name) === true,
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
       metrics: new RuleMetrics(deps.metrics),

@@ -27,9 +27,10 @@ const respond = (type: string, text: string) => ({
 })
 
 /** A server or hive whose only target, the host `h1` under the name `old`, is broken. */
-function startWorld(rules: object[], { isHive = false, isSaved = false, route = {} } = {}) {
-  const configurationWith = (groups: object[]) => {
-    const files = { '/prometheus.yml': JSON.stringify(mainFile), '/rules.yml': JSON.stringify({ groups }) }
+function startWorld(rules: object[], { isHive = false, isSaved = false, route = {}, builtInRules = {} } = {}) {
+  const configurationWith = (groups: object[], section = builtInRules) => {
+    const main = JSON.stringify({ ...mainFile, built_in_rules: section })
+    const files = { '/prometheus.yml': main, '/rules.yml': JSON.stringify({ groups }) }
     const { settings, loaded } = configurationOf(files, isHive ? ['--cluster.nats=nats://simulated'] : [])
     const saved = isSaved ? { saved: { namespace: 'team', name: 'own' } } : {}
     return { settings, loaded: { ...loaded, groups: loaded.groups.map((group) => ({ ...group, ...saved })) } }
@@ -62,7 +63,8 @@ function startWorld(rules: object[], { isHive = false, isSaved = false, route = 
   for (const host of ['h1', 'h2'])
     world.network.serve(host, () => {
       const severity = targets[host]?.[settingLabels.severity] ?? 'critical'
-      return respond('text/plain', `broken ${Number(broken.has(host))}\nlevel{severity="${severity}"} 1\n`)
+      const service = 'services' in builtInRules ? 'nginx_up 0\n' : ''
+      return respond('text/plain', `broken ${Number(broken.has(host))}\nlevel{severity="${severity}"} 1\n${service}`)
     })
   world.network.serve('pager', ({ body }) => {
     for (const { status, labels, annotations } of JSON.parse(Buffer.from(body!).toString()).alerts)
@@ -114,8 +116,8 @@ function startWorld(rules: object[], { isHive = false, isSaved = false, route = 
       setTombstone(targets.h1.instance, true)
       delete targets.h1
     },
-    reload(groups: object[]) {
-      world.newestVersion = configurations.push(configurationWith(groups)) - 1
+    reload(groups: object[], section = builtInRules) {
+      world.newestVersion = configurations.push(configurationWith(groups, section)) - 1
       for (const node of nodes) world.reload(node, world.newestVersion)
     },
     silence(instance: string) {
@@ -415,5 +417,37 @@ describe('a removal', { timeout: 120_000 }, () => {
       'resolved old: The rule Down was removed while this alert was firing: old is down',
     ])
     expect(world.incidents()).toEqual(['rule-removed'])
+  })
+})
+
+describe('a firing built-in rule', { timeout: 120_000 }, () => {
+  const builtInRules = { services: ['nginx'], down_after: '2m' }
+  const text = 'The exporter at old cannot reach nginx'
+  const turnedOff = { ...builtInRules, disabled: ['NginxDown'] }
+
+  it.each([
+    ['its name', false, turnedOff],
+    ['its name, in a hive', true, turnedOff],
+    ['its service', false, { services: [] }],
+  ])('says that it was removed if it is turned off by %s', async (_, isHive, section) => {
+    const world = startWorld([], { isHive, builtInRules })
+    await world.pass(200)
+    world.reload([], section)
+    await world.pass(10)
+    expect(world.messages).toEqual([
+      `firing old: ${text}`,
+      `resolved old: The rule NginxDown was removed while this alert was firing: ${text}`,
+    ])
+    expect(world.incidents()).toEqual(['rule-removed'])
+  })
+
+  it('keeps its alert if the section is missing for a moment', async () => {
+    const world = startWorld([], { builtInRules })
+    await world.pass(200)
+    world.reload([], {})
+    await world.pass(20)
+    world.reload([])
+    await world.pass(300)
+    expect(world.messages).toEqual([`firing old: ${text}`])
   })
 })

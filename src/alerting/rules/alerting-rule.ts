@@ -310,7 +310,7 @@ export class AlertingRule {
     this.changes++
   }
 
-  /** Ends all alerts, because a user has deleted the rule. */
+  /** Ends all alerts, because a user has deleted the rule or turned it off. */
   endAll(timeMs: number): void {
     this.slotMs = Math.max(this.slotMs, timeMs)
     for (const [key, alert] of this.active) this.#endRemoved(key, alert, 'rule', this.slotMs)

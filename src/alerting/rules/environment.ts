@@ -109,6 +109,8 @@ export type RuleEnvironment = Readonly<{
   updateOutages?: (rule: AlertingRule, slotMs: number) => void
   /** Names a group in the same way on all nodes. Default: by its file and name. */
   nameOf?: (group: RuleGroup) => string
+  /** Whether the user has turned off the built-in rule of this name. Default: no rule is. */
+  isTurnedOff?: (name: string) => boolean
   nowMs: () => number
   monotonicMs: () => number
   logger: Logger

@@ -216,17 +216,18 @@ export class GroupAlerts {
   }
 
   /**
-   * Ends the alerts of the saved rules that a user has deleted. Those of a rule in a file expire instead, as in
-   * Prometheus, because the next reload may bring the rule back in another file.
+   * Ends the alerts of the saved rules that a user has deleted, and of the built-in rules that a user has turned off.
+   * Those of other missing rules expire instead, as in Prometheus, because the next reload may bring the rule back.
    */
   endDeleted(): void {
     const { options, rules, records, intervalMs } = this.#group
-    if (options.saved === undefined) return
-
-    const { flags, nowMs } = this.#environment
+    const { flags, nowMs, isTurnedOff } = this.#environment
     for (const rule of rules) {
       const { alerting } = rule
-      const isDeleted = records.has(rule) && !records.isContinued(rule)
+      const { name, origin } = rule.options
+      const isBuiltIn = origin === 'built-in' || origin === 'starter'
+      const isDeliberate = options.saved !== undefined || (isBuiltIn && isTurnedOff?.(name) === true)
+      const isDeleted = isDeliberate && records.has(rule) && !records.isContinued(rule)
       if (!isDeleted || alerting === null || alerting.state() === 'inactive') continue
       alerting.endAll(nowMs())
       const unsent = alerting.takeUnsent(alerting.slotMs, flags.resendDelayMs, intervalMs)

@@ -99,6 +99,8 @@ export type RuleManagerOptions = Readonly<{
   queryOffsetMs: number
   /** `global.external_labels`, for templates. */
   externalLabels: readonly string[]
+  /** The names of the built-in rules that the user has turned off. Default: none. */
+  turnedOff?: readonly string[]
 }>
 
 /** Command-line flags for rules, with Prometheus' defaults. */

@@ -53,6 +53,16 @@ export function isBuiltInName(name: string, config: PrometheusConfig): boolean {
   return wasStarter(name) || builtInRules(ruleSettingsOf({ config, groups: [] })).some((rule) => rule.name === name)
 }
 
+/** The names in `disabled`, and those of the rules of the services that `services` leaves out. */
+export function turnedOffRules(config: PrometheusConfig): readonly string[] {
+  const { disabled, services } = config.builtInRules
+  if (services === null) return disabled
+
+  const all = builtInRules(ruleSettingsOf({ config, groups: [] }))
+  const leftOut = all.filter(({ service }) => service !== undefined && !services.includes(service.name))
+  return [...disabled, ...leftOut.map(({ name }) => name)]
+}
+
 function presentVersion(rule: AlertingRuleOptions, starter: Starter, settings: RuleSettings): RuleOptions | undefined {
   if (rule.name === serverAlert) return onlyContinuing(rule)
   const present = builtInRules({ ...settings, ...starter.chosen }).find(({ name }) => name === rule.name)

@@ -6,6 +6,7 @@
 //   apply:  alerting ─▶ rule groups ─▶ jobs
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
 import { countTargets, metadataOfJobs, selectTargets } from '../../web/api/prometheus/target-selection.ts'
+import { turnedOffRules } from '../../config/built-in-rules/selection.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { TargetLookup } from '../../core/model/targets/lookup.ts'
@@ -327,7 +328,8 @@ export class Roles {
   async applyJobsAndRules(loaded: Loaded, { resendsAllTargets = false } = {}): Promise<void> {
     const { config, groups } = loaded
     const { evaluationIntervalMs: intervalMs, ruleQueryOffsetMs: queryOffsetMs, externalLabels } = config.global
-    await this.#assign(assignGroups, { groups, intervalMs, queryOffsetMs, externalLabels })
+    const turnedOff = turnedOffRules(config)
+    await this.#assign(assignGroups, { groups, intervalMs, queryOffsetMs, externalLabels, turnedOff })
     await this.#assign(
       assignJobs,
       config.scrapeJobs.map((job) => job.options),
