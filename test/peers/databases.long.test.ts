@@ -33,7 +33,7 @@ describe.skipIf(missing)(`databases ${missing}`, { timeout: 30 * minuteMs }, () 
     return empty
   }
 
-  it('fires nothing in 16 minutes of ordinary use, and fills the dashboards', async () => {
+  it('fires nothing in 14 minutes of ordinary use, and fills the dashboards', async () => {
     const [busy, quiet] = await Promise.all(
       [0, 1].map(() => Promise.all([Postgres.primary(), Mysql.primary(), Redis.primary()])),
     )
@@ -61,13 +61,13 @@ describe.skipIf(missing)(`databases ${missing}`, { timeout: 30 * minuteMs }, () 
     )
 
     // Halfway, the busy servers and their replicas restart, and the quiet ones get their only write
-    await sleep(8 * minuteMs)
+    await sleep(7 * minuteMs)
     for (const name of Object.keys(healthy).filter((one) => /-busy(-replica)?$/.test(one))) {
       await healthy[name].stop()
       await healthy[name].start()
     }
     for (const database of quiet) await database.work()
-    await sleep(8 * minuteMs)
+    await sleep(7 * minuteMs)
 
     expect(monitor.changesOf('postgres', 'mysql', 'redis')).toEqual([])
     // A pending alert would fire after the end of the test

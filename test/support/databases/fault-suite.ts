@@ -1,17 +1,13 @@
-// Causes faults of databases side by side, under one server with the default timing. Each must page once and resolve.
+// Causes faults of databases side by side, under one server from `promhive init`. Each must page once and resolve.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { minuteMs } from '../../../src/core/base/time/units.ts'
 import { missingPrograms, until } from '../processes.ts'
 import { closeDatabases } from './database.ts'
 import type { Fault } from './faults.ts'
-import { startMonitor, type Monitor } from './monitor.ts'
+import { startMonitor, type Monitor, type Shortened } from './monitor.ts'
 
-export function describeFaults(
-  faults: readonly Fault[],
-  programs: readonly string[],
-  forByAlert: Readonly<Record<string, string>> = {},
-): void {
+export function describeFaults(faults: readonly Fault[], programs: readonly string[], shortened: Shortened = {}): void {
   const missing = missingPrograms(...programs)
   vi.setConfig({ maxConcurrency: faults.length })
 
@@ -19,7 +15,7 @@ export function describeFaults(
     let monitor: Monitor
 
     beforeAll(async () => {
-      monitor = await startMonitor(forByAlert)
+      monitor = await startMonitor(shortened)
     }, 5 * minuteMs)
     afterAll(() => Promise.all([monitor?.stop(), closeDatabases()]), 5 * minuteMs)
 

@@ -236,7 +236,7 @@ export const redisFaults: readonly Fault[] = [
     name: 'redis-memory-nearly-full',
     alert: 'RedisMemoryNearLimit',
     async cause(watch) {
-      const [primary] = await pair(await Redis.primary(['--maxmemory', '20000000']), watch)
+      const [primary] = await pair(await Redis.primary(['--maxmemory', '20000000']), watch, { seenForMs: 0 })
       await primary.fill((usedBytes) => usedBytes > 18_900_000)
       return () => primary.send('FLUSHALL')
     },
@@ -267,8 +267,8 @@ export const redisFaults: readonly Fault[] = [
     alert: 'RedisRefusesWrites',
     async cause(watch) {
       const server = await alone(await Redis.primary(), watch)
-      await server.fill()
-      await server.send('CONFIG SET maxmemory 20mb')
+      await server.fill((usedBytes) => usedBytes > 6_000_000)
+      await server.send('CONFIG SET maxmemory 4mb')
       server.keepWorking()
       const waited = sleep(7 * minuteMs)
       return () => waited.then(() => server.send('CONFIG SET maxmemory 100mb'))

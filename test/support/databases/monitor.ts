@@ -5,6 +5,7 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
+import { parse } from 'yaml'
 import { freePort } from '../../../src/core/ports/node/net/free-port.ts'
 import { Exporter } from '../exporter.ts'
 import { Process, temporaryDirectory, until } from '../processes.ts'
@@ -13,8 +14,10 @@ import { node, program } from '../server.ts'
 type Strings = Readonly<Record<string, string>>
 type NotifiedAlert = Readonly<{ status: string; labels: Strings; annotations: Strings }>
 
-/** @param forByAlert built-in alerts that get another `for`, in a copy of their rule. */
-export async function startMonitor(forByAlert: Strings = {}) {
+/** Built-in alerts that get other durations in a copy of their rule, because they would take too long. */
+export type Shortened = Readonly<Record<string, Readonly<{ for?: string; keep_firing_for?: string }>>>
+
+export async function startMonitor(shortened: Shortened = {}) {
   const directory = temporaryDirectory()
   const promhive = (...args: string[]) => promisify(execFile)(node, [program, ...args], { cwd: directory.path })
   const [webhookPort, port, alertmanagerPort] = [await freePort(), await freePort(), await freePort()]
@@ -43,9 +46,10 @@ export async function startMonitor(forByAlert: Strings = {}) {
     `--web.listen-address=127.0.0.1:${port}`,
     `--alertmanager.web.listen-address=127.0.0.1:${alertmanagerPort}`,
   )
-  for (const [alert, duration] of Object.entries(forByAlert)) {
-    const { stdout } = await promhive('rules', alert)
-    writeFileSync(join(directory.path, `rules/${alert}.yml`), stdout.replace(/ for: \w+/, ` for: ${duration}`))
+  for (const [alert, durations] of Object.entries(shortened)) {
+    const file = parse((await promhive('rules', alert)).stdout)
+    Object.assign(file.groups[0].rules[0], durations)
+    writeFileSync(join(directory.path, `rules/${alert}.yml`), JSON.stringify(file))
   }
   const server = new Process('env', [`--chdir=${directory.path}`, node, program, 'start'])
   const url = `http://127.0.0.1:${port}`
