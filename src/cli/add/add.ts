@@ -9,7 +9,7 @@ import {
   listTargets,
   removeTarget,
   saveTarget,
-  tryMachineChange,
+  tryReplacements,
   tryTarget,
 } from '../../server/targets/mod.ts'
 import type { SavedTarget, SetupChange, TargetContext, TargetRequest, Trial } from '../../server/targets/mod.ts'
@@ -50,8 +50,9 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   const headers = await readLogin({ user, passwordFile, headersFile }, io)
 
   const request = { target, ...options, ...durations, ...(headers !== null && { headers }) }
-  const ofMachine = replace ? await tryMachineChange(request, context) : []
-  const replacements = ofMachine.length > 0 ? ofMachine : [{ id: null, trial: await tryTarget(request, context) }]
+  const { replacements, isMachine } = replace
+    ? await tryReplacements(request, context)
+    : { replacements: [{ id: null, trial: await tryTarget(request, context) }], isMachine: false }
   const trials = replacements.map((replacement) => replacement.trial)
   const trial = trials.find(({ problem }) => problem !== null) ?? trials[0]!
   if (trial.check !== null && installation.flags.agent)
@@ -67,7 +68,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
 
   // The advice on disks is the same for all machines, so only the first one gets it
   const advises = !(await listTargets(context)).some(({ id, job }) => id !== null && job === 'node')
-  const isWholeMachine = ofMachine.length > 0 && options.ports === undefined
+  const isWholeMachine = isMachine && options.ports === undefined
   const savedTargets = replace
     ? await changeTargets(replacements, context, { isWholeMachine })
     : await saveNew(trial, context)

@@ -19,6 +19,9 @@ export const unsetTokenHash = '0'.repeat(64)
 /** Whether `--name` accepts this text. */
 export const isName = (text: string): boolean => /^[\p{L}\p{N}_.-]{1,100}$/u.test(text)
 
+/** A name need not be a valid host, as with ubuntu-24.04. */
+export const isOnlyAName = (text: string): boolean => isName(text) && !URL.canParse(`http://${text}`)
+
 /** Whether `--machine` accepts this text. Unlike other names, it may be any host, because that is its default. */
 export const isMachineName = (text: string): boolean => /^[\p{L}\p{N}_.:[\]-]{1,253}$/u.test(text)
 

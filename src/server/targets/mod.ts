@@ -3,7 +3,7 @@
 export type { FilesContext, TargetContext } from './context.ts'
 export { crontabLine } from './crontab.ts'
 export { listTargets, type ListedTarget } from './listing.ts'
-export { tryMachineChange } from './machine-change.ts'
+export { tryReplacements } from './replacements.ts'
 export { hostOf } from './machines.ts'
 export type { SetupChange } from './planned-edits.ts'
 export { removeTarget } from './removal.ts'

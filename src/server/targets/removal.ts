@@ -2,7 +2,7 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import { settingLabels } from '../../core/model/targets/setting-labels.ts'
-import { addressOf, isName, isOnLoopback, parseArgument, type Argument } from './argument.ts'
+import { addressOf, isOnLoopback, isOnlyAName, parseArgument, type Argument } from './argument.ts'
 import { editableLabels } from './changes.ts'
 import { withHiddenQuery } from './check-secrets.ts'
 import type { FilesContext } from './context.ts'
@@ -77,10 +77,8 @@ function targetFilter(text: string, argument: Argument | null): (target: FileTar
 
 /** @param text the address or name of a target, or a machine, which stands for all its exporters. */
 function findByText(text: string, listed: readonly FileTarget[], files: TargetFiles): FileTarget[] {
-  // The name of a machine need not be a valid host, as with ubuntu-24.04
-  const isOnlyAName = isName(text) && !URL.canParse(`http://${text}`)
   const isPage = listed.some(({ address }) => address === text)
-  const argument = isOnlyAName ? null : parseArgument(text, { isPage })
+  const argument = isOnlyAName(text) ? null : parseArgument(text, { isPage })
   const isMatching = targetFilter(text, argument)
 
   // In a hive, several nodes may have a target at the same loopback address, which then selects this node's target

@@ -78,6 +78,21 @@ it.each(['"a": #b\n- c', 'Grüße \u0085\u2028\u007f\ufeff 🛒', '{{ .X }} ${en
   },
 )
 
+it.each([
+  [site, 'shop', { keyword: 'a' }],
+  [`${site}?token=a`, 'shop-2.0', {}],
+  ['tcp://127.0.0.1:1', 'db', {}],
+  ['cron://backup', 'nightly', { every: day }],
+])('replaces %s by its name %s', async (target, name, flags) => {
+  const home = setUp()
+  await home.add(target, { name, ...flags })
+  const addresses = () => home.checkFiles().flatMap((file) => parse(home.read(file))[0].targets)
+  const before = addresses()
+  expect(await home.add(name, { replace: true, team: 'shop', ...flags })).toContain(`Changed ${name}`)
+  await home.add(name, { replace: true, name: 'other', ...flags })
+  expect([addresses(), home.labels()]).toMatchObject([before, [{ instance: 'other', team: 'shop' }]])
+})
+
 it('has several checks of one URL under different names, and removes them one by one', async () => {
   const home = setUp()
   await home.add(site, { keyword: 'cart' })

@@ -1,8 +1,7 @@
-// `promhive add HOST --replace`: tries the exporters that a machine has already, with new settings. A search of its
-// ports would miss those that are down or on an unusual port.
+// `promhive add --replace`: finds the targets that its argument stands for, and tries them with the new settings.
 import { thresholdNames } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { parseArgument } from './argument.ts'
+import { isOnlyAName, parseArgument } from './argument.ts'
 import type { TargetContext } from './context.ts'
 import { nodeExporterPort } from './exporters.ts'
 import { describeTarget } from './listing.ts'
@@ -14,23 +13,56 @@ import { tryTarget } from './trial.ts'
 
 const portOf = ({ address }: FileTarget): number => Number(address.slice(withoutPort(address).length + 1))
 
-/** Returns none if the request is not for a machine that has been added. The exporters keep their names and jobs. */
-export async function tryMachineChange(request: TargetRequest, context: TargetContext): Promise<Replacement[]> {
-  const argument = parseArgument(request.target, { isPage: true })
-  if (argument.kind !== 'machine') return []
+/** `isMachine`: they are the exporters of a machine. */
+export type Replacements = Readonly<{ replacements: readonly Replacement[]; isMachine: boolean }>
 
+/** A machine's host or name takes precedence over the name of a check. */
+export async function tryReplacements(request: TargetRequest, context: TargetContext): Promise<Replacements> {
   const files = await TargetFiles.open(context)
+  const listed = await files.list()
+  const ofMachine = await tryExporters(request, listed, files, context)
+  if (ofMachine.length > 0) return { replacements: ofMachine, isMachine: true }
+
+  const name = request.target.trim()
+  const check = listed.find((target) => !isExporter(target) && target.instance === name && target.address !== name)
+  if (check === undefined)
+    return { replacements: [{ id: null, trial: await tryTarget(request, context) }], isMachine: false }
+  if (!files.isAdded(check))
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot replace ${name}: \`promhive add\` has not written it. Edit ${check.file}`,
+    )
+
+  const trial = await tryTarget({ name, ...request, target: check.address }, context)
+  return { replacements: [{ id: files.idOf(check.file), trial }], isMachine: false }
+}
+
+/**
+ * Tries the exporters that a machine has already, because a search of its ports would miss those that are down or on an
+ * unusual port. They keep their names and jobs. Returns none if the request is not for a machine that has been added.
+ */
+async function tryExporters(
+  request: TargetRequest,
+  listed: readonly FileTarget[],
+  files: TargetFiles,
+  context: TargetContext,
+): Promise<Replacement[]> {
+  const text = request.target.trim()
+  const argument = isOnlyAName(text) ? null : parseArgument(text, { isPage: true })
+  if (argument !== null && argument.kind !== 'machine') return []
+
   const { ports, ...given } = request
-  const added = (await files.list()).filter(
+  const added = listed.filter(
     (target) => isExporter(target) && files.isAdded(target) && (ports?.includes(portOf(target)) ?? true),
   )
   const withName = (name: string | undefined): FileTarget[] =>
     added.filter(({ instance }) => withoutPort(instance) === name)
 
   // The argument is the machine's host or name. Otherwise it is the new host of the machine that has the given name
-  const onHost = targetsOnHost(argument, added, files)
-  const found = onHost.length > 0 ? onHost : withName(request.target.trim())
-  const hasMoved = found.length === 0
+  const onHost = argument === null ? [] : targetsOnHost(argument, added, files)
+  const found = onHost.length > 0 ? onHost : withName(text)
+  const isOfCheck = listed.some(({ instance }) => instance === text)
+  const hasMoved = found.length === 0 && argument !== null && !isOfCheck
   const exporters = hasMoved ? withName(request.name) : found
   if (request.job !== undefined && exporters.length > 1) {
     const addresses = exporters.map(({ address }) => address).join(', ')
