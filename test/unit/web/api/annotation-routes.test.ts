@@ -81,7 +81,7 @@ it('filters like Grafana, and lists the newest first', async () => {
   const { ask, texts } = server()
   await ask('POST', { text: 'old', time: startMs - 100, tags: ['a'] })
   await ask('POST', { text: 'period', time: startMs - 90, timeEnd: startMs - 10, tags: ['a', 'b'] })
-  await ask('POST', { text: 'panel', dashboardUID: 'shop', panelId: 2, tags: ['c'] })
+  await ask('POST', { Text: 'panel', dashboardUid: 'shop', panelID: 2, tags: ['c'] }) // Go ignores the case of names
   expect(await texts(`from=${startMs - 50}&to=${startMs - 40}`)).toEqual(['period'])
   expect(await texts('tags=a&tags=b')).toEqual(['period'])
   expect(await texts('tags=b&tags=c&matchAny=true')).toEqual(['panel', 'period'])

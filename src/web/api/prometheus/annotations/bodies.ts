@@ -1,5 +1,5 @@
-// Reads the JSON bodies of Grafana's requests for annotations. Like Grafana, it ignores unknown members, and takes
-// null, 0 and '' as absent.
+// Reads the JSON bodies of Grafana's requests for annotations. Like Grafana, it ignores unknown members and the
+// case of names, and takes null, 0 and '' as absent.
 import type { Annotation } from '../../../../../protocols/http/dashboards/annotations.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
@@ -45,10 +45,18 @@ const graphiteBody = object({
   tags: orElse(graphiteTags, []),
 })
 
+/** Go's decoder ignores the case of names, so clients also send `dashboardUid` or `Text`. */
+function withUsualNames(body: unknown): unknown {
+  if (typeof body !== 'object' || body === null || Array.isArray(body)) return body
+  const usualName = (name: string): string =>
+    ['timeEnd', 'dashboardUID', 'panelId'].find((usual) => usual.toLowerCase() === name) ?? name
+  return Object.fromEntries(Object.entries(body).map(([name, value]) => [usualName(name.toLowerCase()), value]))
+}
+
 async function readJson<T>(request: BodySource, shape: Shape<T>): Promise<T> {
   const body = await documentText(request, bodyBytesMax, 'annotation', parsingCosts.alerts)
   try {
-    return shape(JSON.parse(body.trimStart()), '')
+    return shape(withUsualNames(JSON.parse(body.trimStart())), '')
   } catch (thrown) {
     throw badRequest(`cannot read the annotation as JSON: ${messageOf(thrown)}`)
   }
