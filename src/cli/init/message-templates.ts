@@ -55,9 +55,15 @@ const latestUrl = `${findLatest}{{ with $latest }}${makeUrl}{{ $url }}{{ end }}`
 const forEachAlert = (body: string): string =>
   `{{ range $status := stringSlice "firing" "resolved" }}{{ range $.Alerts }}{{ if eq .Status $status }}${body}{{ end }}{{ end }}{{ end }}`
 
+/** Repeats `body` for the links that the alert in `.` has. In it, `.` is the URL. */
+const forEachLink = (body: (name: string) => string): string =>
+  ['Runbook', 'Dashboard']
+    .map((name) => `{{ with .Annotations.${name.toLowerCase()}_url }}${body(name)}{{ end }}`)
+    .join('')
+
 /** Repeats `body` for the annotations that are neither shown elsewhere nor settings of Promhive. */
 const forEachDetail = (body: string): string =>
-  `{{ range .Annotations.SortedPairs }}{{ if not (match "^(summary$|runbook_url$|promhive_|__)" .Name) }}${body}{{ end }}{{ end }}`
+  `{{ range .Annotations.SortedPairs }}{{ if not (match "^(summary$|runbook_url$|dashboard_url$|promhive_|__)" .Name) }}${body}{{ end }}{{ end }}`
 
 const detailName = '{{ if ne .Name "description" }}{{ .Name }}: {{ end }}'
 const timeLayout = '"2 Jan 15:04 MST"'
@@ -76,7 +82,7 @@ ${forEachAlert(`${makeUrl}
 <h2 style="font-size:18px;margin:0">{{ if ne .Status "firing" }}{{ ${endPrefix} }}{{ end }}{{ ${summary} }}</h2>
 <div>${stateAndTime}</div>
 ${forEachDetail(`<p style="margin:8px 0;white-space:pre-line">${detailName}{{ .Value }}</p>`)}
-<p style="margin:12px 0"><a href="{{ $url }}">Open the alert</a>{{ with .Annotations.runbook_url }} &nbsp;·&nbsp; <a href="{{ . }}">Runbook</a>{{ end }}</p>
+<p style="margin:12px 0"><a href="{{ $url }}">Open the alert</a>${forEachLink((name) => ` &nbsp;·&nbsp; <a href="{{ . }}">${name}</a>`)}</p>
 <div style="font-size:14px;opacity:.75">${labelList}</div>
 </div>
 `)}
@@ -89,8 +95,7 @@ const mailText = `{{ if gt (len .Alerts) 1 }}${title()}
 {{ end }}${forEachAlert(`${makeUrl}{{ if ne .Status "firing" }}{{ ${endPrefix} }}{{ end }}{{ ${summary} }}
 ${stateAndTime}
 ${forEachDetail(`${detailName}{{ .Value }}\n`)}Alert: {{ $url }}
-{{ with .Annotations.runbook_url }}Runbook: {{ . }}
-{{ end }}Labels: ${labelList}
+${forEachLink((name) => `${name}: {{ . }}\n`)}Labels: ${labelList}
 
 `)}`
 
@@ -105,9 +110,8 @@ Alerts ${state === 'Resolved' ? endedHeading : state}:
 {{ range . }}
 - {{ if ${isRemoved} }}Removed: {{ else if ${hasDataEnded} }}Data ended: {{ end }}{{ ${summary}${escape} }}{{ end }}{{ end }}`
 
-  return `${findLatest}{{ with $latest }}${makeUrl}[Open the incident]({{ $url }}){{ with .Annotations.runbook_url }}
-
-[Runbook]({{ . | reReplaceAll "[)]" "%29" }}){{ end }}${forEachDetail(`
+  const links = forEachLink((name) => `\n\n[${name}]({{ . | reReplaceAll "[)]" "%29" }})`)
+  return `${findLatest}{{ with $latest }}${makeUrl}[Open the incident]({{ $url }})${links}${forEachDetail(`
 
 ${detailName}{{ .Value | printf "%.500s"${escape} }}`)}{{ end }}${section('Firing')}${section('Resolved')}`
 }
@@ -131,7 +135,7 @@ const telegramMessage =
   `${findLatest}${makeTitle(escapes.none)}{{ $text := println $title }}{{ with $latest }}${makeUrl}` +
   '{{ with .Annotations.description }}{{ $text = printf "%s%.500s\\n" $text . }}{{ end }}' +
   '{{ $text = printf "%sAlert: %s\\n" $text $url }}' +
-  '{{ with .Annotations.runbook_url }}{{ $text = printf "%sRunbook: %s\\n" $text . }}{{ end }}{{ end }}' +
+  `${forEachLink((name) => `{{ $text = printf "%s${name}: %s\\n" $text . }}`)}{{ end }}` +
   `{{ if gt (len .Alerts) 1 }}{{ $text = println $text }}${appendLines('len')}{{ end }}{{ $text }}`
 
 /**
@@ -146,6 +150,11 @@ export const ntfyPayload = {
     '{{ $priority := 3 }}{{ range .Alerts.Firing }}{{ if eq .Labels.severity "critical" }}{{ $priority = 4 }}{{ end }}{{ end }}{{ $priority }}',
 }
 
+/** In a long list, these links would displace alerts. The title then leads to them. */
+const slackDashboard =
+  '{{ if le (len $.Alerts) 10 }}{{ with .Annotations.dashboard_url }}' +
+  ` · <{{ . | reReplaceAll "[|]" "%7C"${escapes.slack} }}|Dashboard>{{ end }}{{ end }}`
+
 /** By integration, the settings that replace the default texts. */
 export const textsByIntegration: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   email: { headers: { Subject: title() }, html: mailHtml, text: mailText },
@@ -153,7 +162,7 @@ export const textsByIntegration: Readonly<Record<string, Readonly<Record<string,
     title: title(escapes.slack),
     title_link: latestUrl,
     fallback: title(escapes.slack),
-    text: `{{ range .Alerts }}{{ if ${isRemoved} }}removed{{ else if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}\n{{ end }}`,
+    text: `{{ range .Alerts }}{{ if ${isRemoved} }}removed{{ else if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}${slackDashboard}\n{{ end }}`,
   },
   discord: { title: title(), message: markdownMessage(escapes.discord) },
   msteamsv2: { title: title(escapes.teams), text: markdownMessage(escapes.teams) },

@@ -134,6 +134,19 @@ it('begins the mail with the fault, and links to the alert and its runbook', asy
   expect(mail.html.match(/(?<=href=")[^"]*/g)).toEqual([url.replaceAll('&', '&amp;'), 'http://am/manual?page=down'])
 })
 
+it.each([
+  ['email', 'href=\\"http://am/dashboard?uid=redis&amp;var-instance=a\\">Dashboard</a>'],
+  ['slack', 'is down · <http://am/dashboard?uid=redis&amp;var-instance=a|Dashboard>'],
+  ['discord', '[Dashboard](http://am/dashboard?uid=redis&var-instance=a)'],
+  ['teams', '[Dashboard](http://am/dashboard?uid=redis&var-instance=a)'],
+  ['telegram', 'Dashboard: http://am/dashboard?uid=redis&var-instance=a'],
+] as const)('%s links to the dashboard of an alert', async (kind, link) => {
+  const annotations = ['dashboard_url', 'http://am/dashboard?uid=redis&var-instance=a', 'summary', 'Redis is down']
+  const { mail, json } = await send(channels[kind], [{ ...alertsOf(1)[0]!, annotations }])
+  expect(JSON.stringify(mail ?? json)).toContain(link)
+  expect(JSON.stringify(mail ?? json)).not.toContain('dashboard_url')
+})
+
 it('shows the markup of a label as text', async () => {
   const alerts = alertsOf(2, markup)
   expect((await send(channels.email, alerts)).mail.html).not.toContain('<b>')

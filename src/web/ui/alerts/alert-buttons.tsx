@@ -1,10 +1,11 @@
-// The buttons that silence an alert and open its runbook. Wide lists show only their icons, so each button also has a
+// The buttons that silence an alert and open its links. Wide lists show only their icons, so each button also has a
 // `label` for its tooltip and for screen readers.
-import { BellOff, BookOpen } from 'lucide'
+import { BellOff, BookOpen, LayoutDashboard } from 'lucide'
 import { useState } from 'preact/hooks'
 import { Button, LinkButton } from '../design/button.tsx'
 import { useLaterIf } from '../navigation/later.ts'
 import { webLink, type LabelSet } from '../text.ts'
+import { linkAnnotations } from './annotation-text.ts'
 import { equalMatchers } from './matchers.ts'
 
 type Props = Readonly<{
@@ -43,21 +44,32 @@ export function SilenceButton({ labels, isSmall, changed }: Props) {
   )
 }
 
-export function RunbookButton({ annotations, isSmall }: Readonly<{ annotations: LabelSet; isSmall?: boolean }>) {
-  // Null if there is no runbook, or if its address is not that of a web page
-  const href = webLink(annotations['runbook_url'])
+type LinkProps = Readonly<{ annotations: LabelSet; isSmall?: boolean }>
+
+export const RunbookButton = (props: LinkProps) => <AnnotationButton link="runbook" {...props} />
+export const DashboardButton = (props: LinkProps) => <AnnotationButton link="dashboard" {...props} />
+
+const linkStyles = {
+  runbook: { icon: BookOpen, label: 'Runbook' },
+  dashboard: { icon: LayoutDashboard, label: 'Dashboard' },
+}
+
+function AnnotationButton({ link, annotations, isSmall }: LinkProps & Readonly<{ link: keyof typeof linkStyles }>) {
+  const { icon, label } = linkStyles[link]
+  // Null if the annotation is absent, or is not the address of a web page
+  const href = webLink(annotations[linkAnnotations[link]])
   return (
     href !== null && (
       <LinkButton
-        icon={BookOpen}
-        label="Runbook"
-        data-action="runbook"
+        icon={icon}
+        label={label}
+        data-action={link}
         isSmall={isSmall}
         href={href}
         target="_blank"
         rel="noopener noreferrer"
       >
-        <span>Runbook</span>
+        <span>{label}</span>
       </LinkButton>
     )
   )

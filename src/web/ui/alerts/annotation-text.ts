@@ -25,5 +25,9 @@ export const shortened = (text: string): string =>
     return String(Number(rounded))
   })
 
+/** The annotations with a web address for which an alert's page has a button. */
+export const linkAnnotations = { runbook: 'runbook_url', dashboard: 'dashboard_url' } as const
+export const linkAnnotationNames: readonly string[] = Object.values(linkAnnotations)
+
 /** Pages leave such an annotation out, as the templates of messages do. */
 export const isForServer = (name: string): boolean => name.startsWith('promhive_')

@@ -6,15 +6,14 @@ import { webLink, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
 import { classes } from '../design/classes.ts'
 import styles from './incident-annotations.module.css'
-import { isForServer, shortened } from '../alerts/annotation-text.ts'
+import { isForServer, linkAnnotationNames, shortened } from '../alerts/annotation-text.ts'
 
 /** These annotations come first, and are shown without their names. */
 const proseNames = ['summary', 'description']
 const textLengthMax = 1_000
 
 export function Annotations({ annotations }: { annotations: LabelSet }) {
-  // A runbook with a web address is left out, because the page has a button for it
-  const hasButton = (name: string): boolean => name === 'runbook_url' && webLink(annotations[name]) !== null
+  const hasButton = (name: string): boolean => linkAnnotationNames.includes(name) && webLink(annotations[name]) !== null
   const otherNames = Object.keys(annotations).filter(
     (name) => !isForServer(name) && !proseNames.includes(name) && !hasButton(name),
   )

@@ -1,6 +1,6 @@
 // The buttons at the top of the pages of an alert and of an incident.
 import { BellOff } from 'lucide'
-import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
+import { DashboardButton, RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
 import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { LinkButton } from '../../design/button.tsx'
 import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
@@ -38,6 +38,7 @@ export function AlertActions({ labels, annotations, sent, isAcknowledged, change
       )}
       <NoteButton labels={labels} />
       <RunbookButton annotations={annotations} />
+      <DashboardButton annotations={annotations} />
     </div>
   )
 }

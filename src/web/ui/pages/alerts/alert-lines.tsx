@@ -7,6 +7,7 @@ import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../../protocols/http/decision-responses.ts'
 import { largest, smallest } from '../../../../core/base/extremes.ts'
 import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
+import { linkAnnotationNames } from '../../alerts/annotation-text.ts'
 import { AlertList, AlertRow, MoreRows, Receivers, summaryOf, Suppression } from '../../alerts/alert-row.tsx'
 import { isOn, shownMax } from '../../browser/settings.ts'
 import { Button } from '../../design/button.tsx'
@@ -136,7 +137,7 @@ function OneAlert({ row, common, ...shared }: SharedProps & Readonly<{ row: Row;
       }
     >
       <Labels labels={labels} without={['alertname', 'severity', ...(common ?? [])]} />{' '}
-      {isOn('annotations') && <Labels labels={annotations} without={['summary', 'runbook_url']} />}
+      {isOn('annotations') && <Labels labels={annotations} without={['summary', ...linkAnnotationNames]} />}
     </AlertRow>
   )
 }
