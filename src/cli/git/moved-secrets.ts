@@ -1,12 +1,15 @@
 // Moves secrets out of the text of alertmanager.yml. It is the inverse of `withSecrets`, and writes nothing.
 import { randomBytes } from 'node:crypto'
 import { secretScalarsIn } from '../../config/alertmanager/alertmanager-config.ts'
-import { fileKeySuffix, type StoredSecret } from '../../config/alertmanager/secret-files.ts'
+import { fileKeySuffix } from '../../config/alertmanager/secret-files.ts'
 import { secretsDirectory, secretSuffix } from '../../config/init-layout.ts'
 import { variableNamesIn } from '../../core/yaml/environment.ts'
 import { printJson } from '../../core/yaml/flow.ts'
 import { endOf, pairsIn, replaceScalars, type ScalarPair } from '../../core/yaml/scalar-edit.ts'
 import { parseYaml, type YamlScalar, type YamlTree } from '../../core/yaml/tree.ts'
+
+/** `file` is relative to the directory of alertmanager.yml. */
+type StoredSecret = Readonly<{ key: string; file: string; text: string }>
 
 export type MovedSecrets = Readonly<{
   text: string
@@ -34,34 +37,27 @@ export function writtenSecrets(text: string): Readonly<{ text: string; line: num
 }
 
 /**
- * @param stored the secrets that have a file already.
- * @param isMoved decides on each of the other secrets. One in a list or in a block stays in any case.
+ * Equal secrets that are moved together get one file, as the copies of a mail password that release 0.11 has written.
+ * @param isMoved decides on each secret. One in a list or in a block stays in any case.
  */
-export function moveSecrets(
-  text: string,
-  stored: readonly StoredSecret[],
-  isMoved: (secret: string) => boolean,
-): MovedSecrets {
+export function moveSecrets(text: string, isMoved: (secret: string) => boolean): MovedSecrets {
   const tree = parseYaml(text, '')
   const secrets = writtenSecretsIn(tree)
-  const unused = new Set(stored)
   const added: StoredSecret[] = []
   const replacements = new Map<YamlScalar, string>()
 
   const pairsByValue = Map.groupBy(pairsIn(tree.root), ({ value }) => value)
   for (const [value, pairs] of pairsByValue) {
     const [{ key, path }] = pairs as [ScalarPair]
-    // Equal secrets keep their own files, and a new copy of one shares its file
-    let secret = [...unused, ...stored, ...added].find((one) => one.key === key.text && one.text === value.text)
+    // A file cannot keep the line ends after a secret
+    const isMovable = secrets.has(value) && endOf(text, value) !== null && !/[\r\n]$/.test(value.text)
+    if (!isMovable || !isMoved(value.text)) continue
+
+    let secret = added.find((one) => one.key === key.text && one.text === value.text)
     if (secret === undefined) {
-      // A file cannot keep the line ends after a secret
-      const isMovable = secrets.has(value) && endOf(text, value) !== null && !/[\r\n]$/.test(value.text)
-      if (!isMovable || !isMoved(value.text)) continue
       secret = { key: key.text, file: newFileName(path), text: value.text }
       added.push(secret)
     }
-
-    unused.delete(secret)
     replacements.set(value, secret.file)
     for (const { key: oldKey } of pairs) {
       const name = oldKey.text + fileKeySuffix

@@ -80,6 +80,8 @@ export type DestinationOptions = Readonly<{
    * allowed to read that file, and would miss it only at the first page. Older setups without a service name it.
    */
   readSecret?: ((path: string) => string) | undefined
+  /** The files that channels read their passwords from already. These are named too, so that no copy gets outdated. */
+  passwordFiles?: ReadonlySet<string>
   /** Whether the configuration already has a mail server. An address then needs none. */
   hasMailServer?: boolean
   /** The choice of --proxy. */
@@ -193,9 +195,14 @@ function throughProxy(destination: Destination, proxy: ProxyChoice | null = null
 }
 
 /** The option `key` with the secret, or the option that names its file. */
-function secretOption(key: string, path: string, { readSecret }: DestinationOptions): Destination['options'] {
+function secretOption(
+  key: string,
+  path: string,
+  { readSecret, passwordFiles }: DestinationOptions,
+): Destination['options'] {
+  if (readSecret === undefined || passwordFiles?.has(resolve(path))) return { [`${key}_file`]: resolve(path) }
   try {
-    return readSecret === undefined ? { [`${key}_file`]: resolve(path) } : { [key]: readSecret(path) }
+    return { [key]: readSecret(path) }
   } catch (thrown) {
     throw new InvalidDestination(messageOf(thrown))
   }

@@ -21,7 +21,7 @@ function notificationFiles({ destinations, heartbeatUrl, heartbeatProxyUrl }: Se
   const { text: withSecrets, messages } = moveTemplates(
     alertmanagerFile(destinations, heartbeatUrl, heartbeatProxyUrl),
   )!
-  const { text, added } = moveSecrets(withSecrets, [], () => true)
+  const { text, added } = moveSecrets(withSecrets, () => true)
   return [
     // It stays private, because people may add secrets to it
     { path: 'alertmanager.yml', purpose: 'whom to notify', text, isSecret: true },

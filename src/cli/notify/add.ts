@@ -3,7 +3,6 @@ import { noTeam } from '../../../protocols/http/targets/target-settings.ts'
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { isHeartbeatRoute } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
-import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
@@ -24,7 +23,7 @@ import { proxyOf, type ProxyFlags } from '../init/proxy.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { channelsOf, describe, type Channel } from './channels.ts'
+import { channelsOf, describe, isSameEntry } from './channels.ts'
 import {
   addition,
   defaultChannelsOf,
@@ -34,13 +33,20 @@ import {
   type Addition,
   type Audience,
 } from './edits.ts'
-import { ServerFile, type Version } from './server-file.ts'
+import { ServerFile } from './server-file.ts'
 import { matcherOf, subjectOf, targetsOf } from './known-targets.ts'
-import { compareLogins } from './logins.ts'
-import { editOrExplain } from './manual-edits.ts'
+import { loginFilesIn, withOtherPassword } from './logins.ts'
 import type { ChannelFlags } from './notify.ts'
 import { isTakenLater } from './routes.ts'
-import { dropsAlerts, ownDivertingRoutes, precedesOwnRoutes, teamRouteOf, teamRoutesOf } from './team-routes.ts'
+import {
+  dropsAlerts,
+  otherRoutesFrom,
+  ownDivertingRoutes,
+  precedesOwnRoutes,
+  teamRouteOf,
+  teamRoutesOf,
+} from './team-routes.ts'
+import type { Version } from './version.ts'
 
 export type AddFlags = DestinationFlags & ProxyFlags & ChannelFlags & Readonly<{ test: boolean }>
 
@@ -60,12 +66,12 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   const readSecret = (path: string): string => decodeSecret(io.readFile(path))
   const options = {
     readSecret: file.isService || file.movesSecrets ? readSecret : undefined,
+    passwordFiles: loginFilesIn(file.current),
     proxy: proxyOf(flags, readSecret, process.env),
     hasMailServer: hasMailServer(file.current),
   }
 
   let draft: Draft = { version: file.current, additions: [] }
-  let refusing: readonly Channel[] = []
   const tryDestinations = async (destinations: readonly Destination[]): Promise<TestOutcome> => {
     if (
       options.proxy !== null &&
@@ -76,13 +82,8 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     const attempt = draftWith(destinations, audiences, file, io)
     if (attempt === null) return 'failed'
     const outcome = flags.test ? await sendTests(attempt, file, io) : 'passed'
-    if (outcome !== 'passed') return outcome
-
-    refusing = flags.test ? await topicsThatRefuse(attempt, file, io) : []
-    const accepted = refusing.length === 0 ? attempt : draftWith(destinations, audiences, file, io, refusing)
-    if (accepted === null) return 'failed'
-    draft = accepted
-    return 'passed'
+    if (outcome === 'passed') draft = attempt
+    return outcome
   }
 
   const givenDestinations = destinationsOf(flags, options)
@@ -97,15 +98,13 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
 
   const isChanged = draft.version.text !== file.current.text
   if (isChanged) file.save(draft.version.text)
-  for (const { names, isNew, edits, place, withSameLogin } of draft.additions) {
+  for (const { names, isNew, edits, place, followers } of draft.additions) {
     const where = `the receiver ${place.receiver} in ${file.path}`
     if (isNew) io.print(oneLine(`Added ${names} to ${where}.`))
     else io.print(oneLine(edits.length > 0 ? `Updated ${names} of ${where}.` : `${names} belongs to ${where} already.`))
-    for (const { name, receiver } of withSameLogin)
-      io.print(oneLine(`Updated ${name} of the receiver ${receiver} too, because it has the same login.`))
+    for (const { name, receiver } of followers)
+      io.print(oneLine(`Updated ${name} of the receiver ${receiver} too, because it shares this login.`))
   }
-  for (const { name, receiver } of refusing)
-    io.print(oneLine(`${name} of the receiver ${receiver} keeps its token, because the test of the new one failed.`))
   if (flags['smtp.passwordFile'] !== undefined || flags['ntfy.tokenFile'] !== undefined)
     for (const note of passwordNotes(draft)) io.print(oneLine(note))
   if (!isChanged) {
@@ -161,14 +160,13 @@ function draftWith(
   audiences: readonly Audience[],
   file: ServerFile,
   io: ToolIo,
-  refusing: readonly Channel[] = [],
 ): Draft | null {
   let version = file.current
   const additions = []
   const wanted = audiences.flatMap((audience) => destinations.map((destination) => ({ destination, audience })))
   for (const { destination, audience } of wanted) {
-    const planned = addition(version, destination, audience, new Set(refusing.map(({ identity }) => identity)))
-    const text = file.withTeamRoutesAdjusted(version, editOrExplain(file.path, version.text, planned.edits))
+    const planned = addition(version, destination, audience)
+    const text = file.edit(version, planned.edits)
     const { config, problems } = file.load(text)
     printProblems(problems, io)
     if (config === null) return null
@@ -178,7 +176,7 @@ function draftWith(
         `this relay would get the login of \`global\` in ${file.path}, but ${passwordInClear}`,
       )
 
-    version = { text, config }
+    version = file.versionOf(text, config)
     const names = describe(destination).map(({ name }) => name)
     additions.push({ ...planned, names: names.join(', ') })
   }
@@ -201,31 +199,11 @@ async function sendTests({ version, additions }: Draft, file: ServerFile, io: To
   return 'passed'
 }
 
-/** Tests the other topics of ntfy that would get the new token, because a token can be limited to some topics. */
-async function topicsThatRefuse({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<Channel[]> {
-  const testedNames = new Set(additions.map(({ names }) => names))
-  const untested = additions
-    .flatMap(({ withSameLogin }) => withSameLogin)
-    .filter(({ kind, name }) => kind === 'ntfy' && !testedNames.has(name))
-  const refusing: Channel[] = []
-  for (const channels of Map.groupBy(untested, ({ identity }) => identity).values()) {
-    const { name, receiver, integration, index } = channels[0]!
-    io.print(oneLine(`Sending a test notification to ${name}, which has the same old token …`))
-    const outcome = await file.sendTest(version.config, receiver, `${integration}[${index}]`)
-    if (outcome !== 'passed') appendAll(refusing, channels)
-  }
-  return refusing
-}
-
 /** Names the channels that may have an outdated password. */
 function passwordNotes({ version: { config }, additions }: Draft): Set<string> {
-  const isAdded = ({ receiver, integration, index }: Channel): boolean =>
-    additions.some(
-      ({ place }) => place.receiver === receiver && place.integration === integration && place.index === index,
-    )
   const others = channelsOf(config)
-    .filter(isAdded)
-    .flatMap((channel) => compareLogins(config, channel).withOtherPassword)
+    .filter((channel) => additions.some(({ place }) => isSameEntry(place, channel)))
+    .flatMap((channel) => withOtherPassword(config, channel))
   return new Set(
     others.map(
       ({ name, receiver }) =>
@@ -276,9 +254,8 @@ function routingNotes(before: Version, draft: Draft, audience: Audience): string
       `${name} gets these alerts too. To keep it only for its team: promhive notify remove ${name} --team=none`,
     )
 
-  const hasNewFallback = draft.version.config.route.routes.length > top.routes.length + 1
-  const stopsNow = new Set(teamRoutesOf(top).flatMap((one) => (precedesOwnRoutes(top, one) ? [] : one.route)))
-  const continuing = top.routes.filter((route) => route.continue && !stopsNow.has(route) && !isTakenLater(route, top))
+  const hasNewFallback = otherRoutesFrom(draft.version.config.route, 0).length > otherRoutesFrom(top, 0).length + 1
+  const continuing = otherRoutesFrom(top, 0).filter((route) => route.continue && !isTakenLater(route, top))
   if (hasNewFallback && continuing.length > 0)
     notes.push(
       `Of these alerts, ${top.receiver} now also gets those that match ${printAll(continuing)}, whose routes continue.`,

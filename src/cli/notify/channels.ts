@@ -23,6 +23,12 @@ export type Channel = Readonly<{
   otherAddresses: readonly string[]
 }>
 
+/** Where an entry is. */
+export type Place = Pick<Channel, 'receiver' | 'integration' | 'index'>
+
+export const isSameEntry = (a: Place, b: Place): boolean =>
+  a.receiver === b.receiver && a.integration === b.integration && a.index === b.index
+
 type Settings = Readonly<Record<string, unknown>>
 
 const nameDigits = 4

@@ -5,15 +5,15 @@ import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printFlow, printJson } from '../../core/yaml/flow.ts'
 import { printYaml, type YamlEdit, type YamlPath } from '../../core/yaml/text-edit.ts'
-import { parseYaml, type YamlNode, type YamlPair } from '../../core/yaml/tree.ts'
+import { parseYaml } from '../../core/yaml/tree.ts'
 import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { receiverName, settingLines, settingsOf } from '../init/alertmanager-file.ts'
 import type { Destination } from '../init/destinations.ts'
-import { channelsOf, describe, type Channel } from './channels.ts'
-import { compareLogins } from './logins.ts'
-import type { Version } from './server-file.ts'
+import { channelsOf, describe, isSameEntry, type Channel, type Place } from './channels.ts'
+import { followersOf, loginOf, mailAccount } from './logins.ts'
 import { descendantsOf, routesByMachine, routesForMatcher, withoutCopies } from './routes.ts'
 import { routeForTeam, routesOfTeams, withoutTeamRoute } from './team-routes.ts'
+import { indexOfReceiver, pairsAt, pathOf, type Version } from './version.ts'
 
 /** Which alerts a new channel gets: those of the default or another receiver, a team, a machine or a site. */
 export type Audience =
@@ -29,9 +29,8 @@ export type Addition = Readonly<{
   /** False if the receiver has this channel already. The edits then only complete it. */
   isNew: boolean
   /** The channels of other entries that get the new password or token too. */
-  withSameLogin: readonly Channel[]
+  followers: readonly Channel[]
 }>
-type Place = Pick<Channel, 'receiver' | 'integration' | 'index'>
 
 export const receiverOfSubject = (subject: string): string => `for-${subject}`
 const pagerDutyReceiver = 'pagerduty'
@@ -40,13 +39,7 @@ const pagerDutyReceiver = 'pagerduty'
 const isMailServerKey = (key: string): boolean =>
   /^(from|hello|smarthost|auth_\w+|require_tls|tls_config|force_implicit_tls)$/.test(key)
 
-/** @param refusing the identities of the channels that keep their token, because the new one does not work for them. */
-export function addition(
-  version: Version,
-  destination: Destination,
-  audience: Audience,
-  refusing: ReadonlySet<string>,
-): Addition {
+export function addition(version: Version, destination: Destination, audience: Audience): Addition {
   const { integration } = destination
   const { receiver, routeEdits } = receiverFor(version, integration, audience)
   const entries = channelsOf(version.config).filter(
@@ -58,12 +51,12 @@ export function addition(
   if (existing[0] !== undefined) {
     if (existing.length < identities.length)
       throw new PromhiveError('BAD_REQUEST', `${existing[0].name} is notified already. Give only the new addresses`)
-    const shared = sharedLoginEdits(version, existing[0], destination, refusing)
+    const shared = sharedLoginEdits(version, existing[0], destination)
     return {
       edits: [...routeEdits, ...completion(version, existing[0], destination), ...shared.edits],
       place: existing[0],
       isNew: false,
-      withSameLogin: shared.channels,
+      followers: shared.channels,
     }
   }
 
@@ -76,34 +69,26 @@ export function addition(
   const entry: YamlEdit = { kind: 'insert', path: ['receivers', receiverIndex, `${integration}_configs`], yaml }
   const index = (entries.at(-1)?.index ?? -1) + 1
   const place = { receiver, integration, index }
-  return { edits: [...routeEdits, ...newReceiver, entry], place, isNew: true, withSameLogin: [] }
+  return { edits: [...routeEdits, ...newReceiver, entry], place, isNew: true, followers: [] }
 }
 
-/** Gives a new password or token to all entries that have a copy of the old one, unless it is for another account. */
+/** Gives a new password or token to the entries that share the old one, unless it is for another account. */
 function sharedLoginEdits(
   version: Version,
   updated: Channel,
   destination: Destination,
-  refusing: ReadonlySet<string>,
 ): Readonly<{ channels: readonly Channel[]; edits: readonly YamlEdit[] }> {
-  const { withSameLogin } = compareLogins(version.config, updated)
-  const { smarthost, auth_username: user } = destination.options
-  const keepsAccount = (channel: Channel): boolean => {
-    if (channel.kind !== 'email') return true
-    const entry = version.config.receivers[indexOfReceiver(version, channel.receiver)]!.email_configs[channel.index]!
-    return channel.destination === smarthost && entry.auth_username === user
-  }
-  const others = withSameLogin.filter((channel) => keepsAccount(channel) && !refusing.has(channel.identity))
-
-  const entryOf = (channel: Channel): string => pathOf(version, channel).join('/')
+  const { smarthost, auth_username: user, http_config: http = {} } = destination.options
+  const { authorization } = http as Readonly<{ authorization?: object }>
   const isOfPassword = ({ path }: YamlEdit): boolean => String(path.at(-1)).startsWith('auth_password')
-  const { authorization } = (destination.options['http_config'] ?? {}) as Readonly<{ authorization?: object }>
-  const editsOf = (channel: Channel): YamlEdit[] =>
-    authorization === undefined
-      ? completion(version, channel, destination).filter(isOfPassword)
-      : httpEdits(version, pathOf(version, channel), { authorization })
-  const channels = others.filter((channel) => editsOf(channel).length > 0)
-  const entries = new Map(channels.map((channel) => [entryOf(channel), channel]))
+  const editsOf = (channel: Channel): YamlEdit[] => {
+    if (authorization !== undefined) return httpEdits(version, pathOf(version, channel), { authorization })
+    const keepsAccount = loginOf(version.config, channel)!.account === mailAccount(smarthost, user)
+    return keepsAccount ? completion(version, channel, destination).filter(isOfPassword) : []
+  }
+
+  const channels = followersOf(version, updated).filter((channel) => editsOf(channel).length > 0)
+  const entries = new Map(channels.map((channel) => [pathOf(version, channel).join('/'), channel]))
   return { channels, edits: [...entries.values()].flatMap(editsOf) }
 }
 
@@ -165,8 +150,12 @@ function entryText(version: Version, destination: Destination, receiver: string)
 
   const addresses = channelsOf(version.config).filter(({ kind }) => kind === 'email')
   const model = addresses.find((one) => one.receiver === receiver) ?? addresses[0]
-  // These are copied as written, so that a reference to a file or a variable stays one
-  const serverLines = (model === undefined ? [] : pairsAt(version, pathOf(version, model)))
+  if (model === undefined) return settingLines(settings).join('\n')
+
+  // These are copied as written, so that a reference to a file or a variable stays one. But an entry before the model
+  // gets its own secret, because it would become the owner of a shared one
+  const precedesModel = indexOfReceiver(version, receiver) < indexOfReceiver(version, model.receiver)
+  const serverLines = pairsAt(precedesModel ? version.textWithSecrets : version.text, pathOf(version, model))
     .filter(({ key }) => isMailServerKey(key.text) && !(key.text in options))
     .map(({ key, value }) => `${key.text}: ${printFlow(value)}`)
   const { send_resolved, to, ...others } = settings
@@ -175,12 +164,12 @@ function entryText(version: Version, destination: Destination, receiver: string)
 
 export const hasMailServer = (version: Version): boolean =>
   channelsOf(version.config).some(({ kind }) => kind === 'email') ||
-  pairsAt(version, ['global']).some(({ key }) => key.text === 'smtp_smarthost')
+  pairsAt(version.text, ['global']).some(({ key }) => key.text === 'smtp_smarthost')
 
 /** Gives an existing entry the mail server or the token that the user has named, and the texts that it lacks. */
 function completion(version: Version, channel: Channel, destination: Destination): YamlEdit[] {
   const path = pathOf(version, channel)
-  const written = new Map(pairsAt(version, path).map(({ key, value }) => [key.text, value]))
+  const written = new Map(pairsAt(version.textWithSecrets, path).map(({ key, value }) => [key.text, value]))
   const isLogin = (key: string): boolean => isMailServerKey(key) || key === 'http_config'
   const addsTexts = !hasOwnTemplates(version.config)
 
@@ -214,7 +203,7 @@ function completion(version: Version, channel: Channel, destination: Destination
 /** Changes settings in the `http_config` of an entry, and keeps the others: a new token keeps the proxy. */
 export function httpEdits(version: Version, entryPath: YamlPath, settings: object): YamlEdit[] {
   const path = [...entryPath, 'http_config']
-  const written = new Map(pairsAt(version, path).map(({ key, value }) => [key.text, printFlow(value)]))
+  const written = new Map(pairsAt(version.textWithSecrets, path).map(({ key, value }) => [key.text, printFlow(value)]))
   if (written.size === 0) return [{ kind: 'set', path, yaml: settingLines(settings).join('\n') }]
 
   const edits: YamlEdit[] = []
@@ -242,10 +231,8 @@ export function removal(version: Version, channel: Channel): Readonly<{ edits: Y
     return { edits: [{ kind: 'set', path: [...path, 'to'], yaml }], isLast: false }
   }
 
-  const { receiver, integration, index } = channel
-  const others = channelsOf(version.config).filter(
-    (one) => one.receiver === receiver && (one.integration !== integration || one.index !== index),
-  )
+  const { receiver, integration } = channel
+  const others = channelsOf(version.config).filter((one) => one.receiver === receiver && !isSameEntry(one, channel))
   if (others.length === 0) {
     const top = version.config.route
     const receiverEdit: YamlEdit = { kind: 'remove', path: path.slice(0, 2) }
@@ -260,27 +247,4 @@ export function removal(version: Version, channel: Channel): Readonly<{ edits: Y
 
   const isOnlyEntry = !others.some((one) => one.integration === integration)
   return { edits: [{ kind: 'remove', path: isOnlyEntry ? path.slice(0, -1) : path }], isLast: others.length === 0 }
-}
-
-/** For a receiver that does not exist, the position that it will get. */
-export function indexOfReceiver({ config: { receivers } }: Version, receiver: string): number {
-  const index = receivers.findIndex(({ name }) => name === receiver)
-  return index < 0 ? receivers.length : index
-}
-
-const pathOf = (version: Version, { receiver, integration, index }: Place): YamlPath => [
-  'receivers',
-  indexOfReceiver(version, receiver),
-  `${integration}_configs`,
-  index,
-]
-
-/** The pairs of a map as they are written: without defaults, and before variables are expanded. */
-export function pairsAt({ text }: Version, path: YamlPath): readonly YamlPair[] {
-  let node: YamlNode | undefined = parseYaml(text, '').root
-  for (const step of path) {
-    if (node?.kind === 'list') node = node.items[Number(step)]
-    else node = node?.kind === 'map' ? node.pairs.find(({ key }) => key.text === step)?.value : undefined
-  }
-  return node?.kind === 'map' ? node.pairs : []
 }

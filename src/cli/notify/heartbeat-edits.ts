@@ -7,8 +7,8 @@ import type { YamlEdit } from '../../core/yaml/text-edit.ts'
 import { firstFree } from '../../server/targets/rule-file.ts'
 import { heartbeatEntry, heartbeatReceiverName, heartbeatRoute, type Heartbeat } from '../init/alertmanager-file.ts'
 import { channelsOf } from './channels.ts'
-import { httpEdits, indexOfReceiver, pairsAt } from './edits.ts'
-import type { Version } from './server-file.ts'
+import { httpEdits } from './edits.ts'
+import { indexOfReceiver, pairsAt, type Version } from './version.ts'
 
 /** After the edits, the first webhook of `receiver` has the URL. */
 export type HeartbeatEdits = Readonly<{ receiver: string; edits: readonly YamlEdit[] }>
@@ -62,7 +62,7 @@ function newUrl(version: Version, receiver: string, { url, proxyUrl }: Heartbeat
 
   // The login of the old service must not be sent to the new one
   const httpPath = [...path, 'http_config']
-  const settings = pairsAt(version, httpPath).map(({ key }) => key.text)
+  const settings = pairsAt(version.textWithSecrets, httpPath).map(({ key }) => key.text)
   const logins = settings.filter((key) => loginKey.test(key))
   const leavesNothing = logins.length > 0 && logins.length === settings.length && proxyUrl === null
   if (leavesNothing) edits.push({ kind: 'remove', path: httpPath })

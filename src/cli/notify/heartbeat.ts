@@ -17,8 +17,8 @@ import type { AddFlags } from './add.ts'
 import { channelsOf } from './channels.ts'
 import { heartbeatEdits } from './heartbeat-edits.ts'
 import { planHeartbeatRule, writeRuleFiles, type HeartbeatRule } from './heartbeat-rule.ts'
-import { editOrExplain } from './manual-edits.ts'
-import { ServerFile, type Version } from './server-file.ts'
+import { ServerFile } from './server-file.ts'
+import type { Version } from './version.ts'
 
 export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   const file = new ServerFile(flags.directory, io)
@@ -31,7 +31,7 @@ export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Pr
   const proxy = proxyOf(flags, (path) => decodeSecret(io.readFile(path)), process.env)
   const heartbeat = { url: url.trim(), proxyUrl: proxy?.(url.trim()) ?? null }
   const { receiver, edits } = heartbeatEdits(file.current, alert, heartbeat)
-  const draft = await testedDraft(editOrExplain(file.path, file.current.text, edits), receiver, flags, file, io)
+  const draft = await testedDraft(file.edit(file.current, edits), receiver, flags, file, io)
 
   // The route comes first, because without it the alert would notify people
   if (edits.length > 0) {
@@ -64,10 +64,10 @@ async function testedDraft(
   const { config, problems } = file.load(text)
   printProblems(problems, io)
   if (config === null) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
-  if (!flags.test) return { text, config }
+  if (!flags.test) return file.versionOf(text, config)
 
   io.print('Sending a test notification to the heartbeat …')
-  if ((await file.sendTest(config, receiver, '')) === 'passed') return { text, config }
+  if ((await file.sendTest(config, receiver, '')) === 'passed') return file.versionOf(text, config)
   throw new PromhiveError('BAD_REQUEST', 'Nothing was changed. With --no-test, no test notification is needed.')
 }
 

@@ -11,11 +11,11 @@ import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { channelsOf, type Channel } from './channels.ts'
 import { defaultChannelsOf, receiverOfSubject, removal } from './edits.ts'
-import { ServerFile, type Version } from './server-file.ts'
+import { ServerFile } from './server-file.ts'
 import { subjectOf } from './known-targets.ts'
-import { editOrExplain } from './manual-edits.ts'
 import { divertingRoutes } from './routes.ts'
 import { teamRouteOf, teamRoutesOf } from './team-routes.ts'
+import type { Version } from './version.ts'
 
 export type ChannelFlags = Readonly<{
   directory?: string
@@ -145,7 +145,7 @@ export async function remove(name: string, flags: ChannelFlags, io: ToolIo): Pro
       'BAD_REQUEST',
       `${channel.name} is the last channel of the receiver ${channel.receiver}, whose alerts would reach nobody. Add another one first, or give --force`,
     )
-  file.save(file.withTeamRoutesAdjusted(current, editOrExplain(path, current.text, edits)))
+  file.save(file.edit(current, edits))
   io.print(oneLine(`Removed ${channel.name} from the receiver ${channel.receiver} in ${path}.`))
   if (name === heartbeatWord) io.print('Turn off the check at its service, or that will notify you.')
   const teamRoute = teamRoutesOf(current.config.route).find(({ receiver }) => receiver === channel.receiver)

@@ -22,7 +22,7 @@ export const routesPath = ['route', 'routes']
 export const matcherList = (matcher: string): string => `['${matcher.replaceAll("'", "''")}']`
 
 export const takesAll = (route: RouteOptions): boolean => !route.continue && route.matchers.length === 0
-const haveSameMatchers = (a: RouteOptions, b: RouteOptions): boolean =>
+export const haveSameMatchers = (a: RouteOptions, b: RouteOptions): boolean =>
   printMatchers(a.matchers) === printMatchers(b.matchers)
 
 /** Whether the route only hands alerts back that an earlier one has copied. */

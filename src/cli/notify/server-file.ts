@@ -1,8 +1,8 @@
 // The alertmanager.yml of a directory's server, or of the service. Reads it as that server does, saves it, and makes
 // the server use it.
 //
-// Commands edit a text that has all secrets in it. If the installation is prepared for git, new secrets and templates
-// leave that text when it is saved.
+// A draft has only the secrets in it that a command has set; all others stay in their files. If the installation is
+// prepared for git, new secrets and templates leave the draft when it is saved.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -12,7 +12,7 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
-import { withSecrets, type StoredSecret } from '../../config/alertmanager/secret-files.ts'
+import { withSecrets } from '../../config/alertmanager/secret-files.ts'
 import { messagesFile, secretsDirectory } from '../../config/init-layout.ts'
 import type { SharedChanges } from '../../../protocols/bus/shared-changes.ts'
 import { loadConfig } from '../../config/prometheus-config.ts'
@@ -20,6 +20,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { replaceFiles, type FileChange } from '../../core/ports/node/files/replace-files.ts'
+import type { YamlEdit, YamlPath } from '../../core/yaml/text-edit.ts'
 import { explainProblem } from '../../core/schema/problem.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
@@ -38,10 +39,9 @@ import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findOwnInstallation, permissionsOf, readIfPresent, type Installation } from '../init/installation.ts'
 import { knownTargets, type KnownTarget } from './known-targets.ts'
 import { editOrExplain } from './manual-edits.ts'
+import { nextEndEdits } from './team-ends.ts'
 import { continueEdits } from './team-routes.ts'
-
-/** The text of the file, or of a draft of it, with what the server would load from that. */
-export type Version = Readonly<{ text: string; config: AlertmanagerConfig }>
+import type { Version } from './version.ts'
 
 export class ServerFile {
   readonly path: string
@@ -49,7 +49,6 @@ export class ServerFile {
   readonly #installation: Installation
   readonly #io: ToolIo
   readonly #bytes: Uint8Array
-  readonly #storedSecrets: readonly StoredSecret[]
   /** What the nodes of a hive need; null outside one, and until a file is written. */
   #shared: SharedChanges | null = null
 
@@ -67,10 +66,7 @@ export class ServerFile {
     const bytes = readIfPresent(this.path)
     if (bytes === null) throw new PromhiveError('NOT_FOUND', `cannot find ${this.path}`)
     this.#bytes = bytes
-    const config = configOrThrow(this.path, this.#load(bytes))
-    const { text, secrets } = withSecrets(this.path, decodeText(bytes), io.readFile)
-    this.current = { text, config }
-    this.#storedSecrets = secrets
+    this.current = this.versionOf(decodeText(bytes), configOrThrow(this.path, this.#load(bytes)))
   }
 
   get isService(): boolean {
@@ -103,11 +99,27 @@ export class ServerFile {
     return this.#load(Buffer.from(text))
   }
 
-  /** Gives the routes of teams in a draft the `continue` that its other routes call for. */
-  withTeamRoutesAdjusted(before: Version, text: string): string {
-    const { config } = this.load(text)
-    if (config === null) return text
-    return editOrExplain(this.path, text, continueEdits(before.config.route, config.route))
+  versionOf(text: string, config: AlertmanagerConfig): Version {
+    return { text, config, textWithSecrets: withSecrets(this.path, text, this.#io.readFile).text }
+  }
+
+  /**
+   * Returns the edited text, in which the routes of teams suit the other routes.
+   * @param edits refer to `before.textWithSecrets`. A secret that they set leaves its file, which others may share.
+   */
+  edit(before: Version, edits: readonly YamlEdit[]): string {
+    const isEdited = (setting: YamlPath): boolean => edits.some(({ path }) => path.join('/') === setting.join('/'))
+    let text = editOrExplain(this.path, withSecrets(this.path, before.text, this.#io.readFile, isEdited).text, edits)
+
+    const adjust = (editsFor: (config: AlertmanagerConfig) => readonly YamlEdit[]): boolean => {
+      const { config } = this.load(text)
+      const routeEdits = config === null ? [] : editsFor(config)
+      text = editOrExplain(this.path, text, routeEdits)
+      return routeEdits.length > 0
+    }
+    adjust(({ route }) => continueEdits(before.config.route, route))
+    while (adjust(nextEndEdits)) continue
+    return text
   }
 
   /**
@@ -157,7 +169,7 @@ export class ServerFile {
 
   #write(draft: string, isMoved: (secret: string) => boolean, otherFiles: readonly SharedWrite[] = []): string[] {
     const directory = dirname(this.path)
-    const { text, added } = moveSecrets(draft, this.#storedSecrets, isMoved)
+    const { text, added } = moveSecrets(draft, isMoved)
     const oldText = decodeText(this.#bytes)
     if (text === oldText) return []
 

@@ -7,8 +7,7 @@
 //
 // A team has a route only while it has a channel. So the alerts of every other team reach the top route's receiver.
 // A team's route continues, because routes of the user may page somebody else as well, also those written later. It
-// stops only if all routes after it lead to the default channels. If both kinds follow, the default channels get the
-// team's alerts too: a route that stopped them in between would lose pages once the user edits the team's route.
+// stops only if all routes after it lead to the default channels. If both kinds follow, see team-ends.ts.
 import { matchesAll } from '../../alerting/alertmanager/matching/matchers.ts'
 import { isHeartbeatRoute } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
@@ -19,9 +18,22 @@ import { printYaml, type YamlEdit } from '../../core/yaml/text-edit.ts'
 import { firstFree } from '../../server/targets/rule-file.ts'
 import { groupingByMachine, receiverName } from '../init/alertmanager-file.ts'
 import { channelsOf } from './channels.ts'
-import { descendantsOf, divertingRoutes, isFallback, matcherList, routesPath, withoutRoutes } from './routes.ts'
+import {
+  descendantsOf,
+  divertingRoutes,
+  haveSameMatchers,
+  isFallback,
+  matcherList,
+  routesPath,
+  withoutRoutes,
+} from './routes.ts'
 
 export type TeamRoute = Readonly<{ team: string; receiver: string; route: RouteOptions }>
+
+/** Has no channels. */
+export const endReceiver = 'nobody-else'
+
+export const teamMatchers = (team: string): string => matcherList(`${teamLabel}=${JSON.stringify(team)}`)
 
 const receiverOfTeam = (team: string): string => `team-${team}`
 
@@ -38,8 +50,15 @@ export function teamRoutesOf(top: RouteOptions): TeamRoute[] {
   })
 }
 
+/** The later route at which the alerts of a team's route end. */
+export const endOf = ({ routes }: RouteOptions, route: RouteOptions): RouteOptions | undefined =>
+  routes.slice(routes.indexOf(route)).find((later) => later.receiver === endReceiver && haveSameMatchers(later, route))
+
+const withEnd = (top: RouteOptions, route: RouteOptions): RouteOptions[] => [route, endOf(top, route) ?? []].flat()
+
+/** Includes their ends. */
 export const routesOfTeams = (top: RouteOptions): Set<RouteOptions> =>
-  new Set(teamRoutesOf(top).map(({ route }) => route))
+  new Set(teamRoutesOf(top).flatMap(({ route }) => withEnd(top, route)))
 
 export const teamRouteOf = (top: RouteOptions, team: string): TeamRoute | undefined =>
   teamRoutesOf(top).find((teamRoute) => teamRoute.team === team)
@@ -51,11 +70,11 @@ export function ownDivertingRoutes(top: RouteOptions): RouteOptions[] {
 }
 
 /** Whether the route only leads to the default channels. */
-const isForDefault = (route: RouteOptions, top: RouteOptions): boolean =>
+export const isForDefault = (route: RouteOptions, top: RouteOptions): boolean =>
   isFallback(route, top) || route.matchers.length + route.routes.length === 0
 
 /** The routes from this position on, except those of teams. */
-function otherRoutesFrom(top: RouteOptions, index: number): RouteOptions[] {
+export function otherRoutesFrom(top: RouteOptions, index: number): RouteOptions[] {
   const teamRoutes = routesOfTeams(top)
   return top.routes.slice(index).filter((route) => !teamRoutes.has(route))
 }
@@ -88,6 +107,7 @@ export function continueEdits(before: RouteOptions, after: RouteOptions): YamlEd
 export function dropsAlerts(config: AlertmanagerConfig, route: RouteOptions, team: string): boolean {
   const notifying = new Set([receiverName, ...channelsOf(config).map(({ receiver }) => receiver)])
   const notifies = ({ receiver }: RouteOptions): boolean => receiver !== null && notifying.has(receiver)
+  if (route.receiver === endReceiver) return false
   if (route.continue || route.receiver === null || [route, ...descendantsOf(route)].some(notifies)) return false
   return !matchesAll(route.matchers, labelsFromObject({ [teamLabel]: team, severity: 'critical' }))
 }
@@ -118,7 +138,7 @@ export function routeForTeam(
 
   const receiver = firstFree(receiverOfTeam(team), (name) => receivers.every((other) => other.name !== name))
   const yaml =
-    `matchers: ${matcherList(`${teamLabel}=${JSON.stringify(team)}`)}\n` +
+    `matchers: ${teamMatchers(team)}\n` +
     printYaml({ receiver, ...(continuesAt(top, index) && { continue: true }) }) +
     (needsGroupingByMachine ? `group_by: ${groupingByMachine}` : '')
   return { receiver, routeEdits: [{ kind: 'insert', path: routesPath, yaml, index }] }
@@ -127,5 +147,5 @@ export function routeForTeam(
 /** Removes the route of a team's receiver. Null for any other receiver. */
 export function withoutTeamRoute(top: RouteOptions, receiver: string): YamlEdit[] | null {
   const teamRoute = teamRoutesOf(top).find((one) => one.receiver === receiver)
-  return teamRoute === undefined ? null : withoutRoutes(top, [teamRoute.route])
+  return teamRoute === undefined ? null : withoutRoutes(top, withEnd(top, teamRoute.route))
 }

@@ -12,7 +12,7 @@ import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { groupInterval, receiverName, retryFlag } from '../init/alertmanager-file.ts'
 import { knownTargets, machineOf, matcherOf, targetsOf } from './known-targets.ts'
 import { descendantsOf, isFallback, takesAll } from './routes.ts'
-import { ownDivertingRoutes, teamRoutesOf } from './team-routes.ts'
+import { endOf, ownDivertingRoutes, teamRoutesOf } from './team-routes.ts'
 
 /** What `init` wrote up to release 0.10. Another value is the user's own choice. */
 const olderGroupIntervalMs = 5 * 60_000
@@ -107,14 +107,20 @@ function mistypedTeams(top: RouteOptions, jobs: readonly ScrapeJob[], files: Con
 function routesAfterTeams(top: RouteOptions): string[] {
   const ownRoutes = ownDivertingRoutes(top)
   return teamRoutesOf(top).flatMap(({ team, route: teamRoute }) => {
+    const last = teamRoute.continue ? endOf(top, teamRoute) : teamRoute
+    if (last === undefined) return []
     const missesTeam = (route: RouteOptions): boolean =>
-      top.routes.indexOf(route) > top.routes.indexOf(teamRoute) &&
+      top.routes.indexOf(route) > top.routes.indexOf(last) &&
       route.matchers.every((matcher) => matcher.name !== teamLabel || matcher.matches(team))
-    const route = teamRoute.continue ? undefined : ownRoutes.find(missesTeam)
+    const route = ownRoutes.find(missesTeam)
     if (route === undefined) return []
+    const remedy =
+      last === teamRoute
+        ? `Give that team's route "continue: true", or this one`
+        : `Move it above the routes to ${last.receiver}, or give it`
     return (
       `the route with ${printMatchers(route.matchers)} misses the alerts of the team ${team}. ` +
-      `Give that team's route "continue: true", or this one the matcher ${teamLabel}!=${JSON.stringify(team)}`
+      `${remedy} the matcher ${teamLabel}!=${JSON.stringify(team)}`
     )
   })
 }

@@ -9,7 +9,8 @@ import { decodeText } from '../../core/base/text-file.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { printJson } from '../../core/yaml/flow.ts'
-import { pairsIn, replaceScalars } from '../../core/yaml/scalar-edit.ts'
+import { pairsIn, replaceScalars, type ScalarPair } from '../../core/yaml/scalar-edit.ts'
+import type { YamlPath } from '../../core/yaml/text-edit.ts'
 import { parseYaml, type YamlNode, type YamlScalar } from '../../core/yaml/tree.ts'
 import { baseDirectoryOf, type ConfigFiles } from '../config-files.ts'
 import { secretsDirectory, secretSuffix } from '../init-layout.ts'
@@ -21,11 +22,7 @@ const secretPath = new RegExp(`^${secretsDirectory}/[\\w-]+\\${secretSuffix}$`)
 /** @param path relative to the directory of alertmanager.yml. */
 export const isSecretFile = (path: string): boolean => secretPath.test(path)
 
-export type SecretReference = Readonly<{ key: YamlScalar; value: YamlScalar }>
-/** `key` lacks `fileKeySuffix`. `file` is relative to the directory of alertmanager.yml. */
-export type StoredSecret = Readonly<{ key: string; file: string; text: string }>
-
-export function secretReferencesIn(root: YamlNode): SecretReference[] {
+export function secretReferencesIn(root: YamlNode): ScalarPair[] {
   return pairsIn(root).filter(({ key, value }) => key.text.endsWith(fileKeySuffix) && isSecretFile(value.text))
 }
 
@@ -43,19 +40,28 @@ function beside(path: string, file: string): string {
 export type TextWithSecrets = Readonly<{
   /** Each line keeps its number. */
   text: string
-  secrets: readonly StoredSecret[]
   problems: readonly ConfigProblem[]
 }>
 
-/** Puts the secrets in the place of their files. */
-export function withSecrets(path: string, text: string, readFile: ConfigFiles['readFile']): TextWithSecrets {
-  if (!text.includes(secretSuffix)) return { text, secrets: [], problems: [] }
+/**
+ * Puts the secrets in the place of their files.
+ * @param isWanted selects settings by their paths, which lack `fileKeySuffix`.
+ */
+export function withSecrets(
+  path: string,
+  text: string,
+  readFile: ConfigFiles['readFile'],
+  isWanted: (setting: YamlPath) => boolean = () => true,
+): TextWithSecrets {
+  if (!text.includes(secretSuffix)) return { text, problems: [] }
 
   const tree = parseYaml(text, path)
   const replacements = new Map<YamlScalar, string>()
-  const secrets: StoredSecret[] = []
   const problems: ConfigProblem[] = []
-  for (const { key, value } of secretReferencesIn(tree.root)) {
+  for (const { path: mapPath, key, value } of secretReferencesIn(tree.root)) {
+    const name = key.text.slice(0, -fileKeySuffix.length)
+    if (!isWanted([...mapPath, name])) continue
+
     const report = (why: string): void => {
       const message = `cannot read the secret ${value.text}: ${why}`
       const hint = 'git does not have this file. Copy it from another node or from a backup, or delete this channel'
@@ -70,9 +76,7 @@ export function withSecrets(path: string, text: string, readFile: ConfigFiles['r
     }
     if (secret === '') report('the file is empty')
 
-    const name = key.text.slice(0, -fileKeySuffix.length)
     replacements.set(key, key.plain ? name : printJson(name)).set(value, printJson(secret))
-    secrets.push({ key: name, file: value.text, text: secret })
   }
-  return { text: replaceScalars(text, replacements), secrets, problems }
+  return { text: replaceScalars(text, replacements), problems }
 }

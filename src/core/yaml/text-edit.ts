@@ -20,8 +20,11 @@ export type YamlPath = readonly (string | number)[]
 export type YamlEdit =
   /** Replaces a value, or adds its key at the end of the map. Missing maps on the path are created. */
   | Readonly<{ kind: 'set'; path: YamlPath; yaml: string }>
-  /** Adds an item to the list at `path`, by default at its end. A missing list is created. */
-  | Readonly<{ kind: 'insert'; path: YamlPath; yaml: string; index?: number }>
+  /**
+   * Adds an item to the list at `path`, by default at its end. A missing list is created. If `yaml` has aliases of the
+   * file's anchors, `expanded` has their values instead.
+   */
+  | Readonly<{ kind: 'insert'; path: YamlPath; yaml: string; index?: number; expanded?: string }>
   /** Removes a key or an item. The comments above it stay. */
   | Readonly<{ kind: 'remove'; path: YamlPath }>
 
@@ -71,7 +74,7 @@ function editedData(data: YamlData, edit: YamlEdit): unknown {
   const [step, ...rest] = edit.path
   if (step === undefined) {
     if (edit.kind === 'remove') return undefined
-    const { value } = readYamlData(edit.yaml)
+    const { value } = readYamlData((edit.kind === 'insert' && edit.expanded) || edit.yaml)
     if (edit.kind === 'set') return value
     const items = data ?? []
     return Array.isArray(items) ? items.toSpliced(edit.index ?? items.length, 0, value) : undefined

@@ -44,7 +44,7 @@ it.each([
   ['LF', handWritten],
   ['CRLF', handWritten.replaceAll('\n', '\r\n')],
 ])('moves the secrets of a file with anchors, quotes and %s, and loads the same', (_, original) => {
-  const { text, added } = moveSecrets(original, [], () => true)
+  const { text, added } = moveSecrets(original, () => true)
   expect(text).not.toMatch(/hidden|12345/)
   expect(text).toMatch(/# a comment[^]*\$\{env:KEY\}.*public/)
   expect(writtenSecrets(text)).toEqual([])
@@ -53,7 +53,7 @@ it.each([
   const readFile = (path: string) => Buffer.from(files.get(path)!)
   const restored = withSecrets('/am.yml', text, readFile)
   expect(readYamlData(restored.text)).toEqual(readYamlData(original))
-  expect(moveSecrets(restored.text, restored.secrets, () => false)).toEqual({ text, added: [] })
+  expect(moveSecrets(text, () => true)).toEqual({ text, added: [] })
 
   // Other digests would notify all firing alerts again
   const digestsOf = ({ config }) => destinationDigests('webhook', config.receivers[0].webhook_configs)

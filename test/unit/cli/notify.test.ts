@@ -1,10 +1,6 @@
 // `promhive notify` and the advice of `promhive check`, on files. test/e2e/notify.test.ts sends notifications.
-import { once } from 'node:events'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { json } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Route } from '../../../src/alerting/alertmanager/routing/route.ts'
 import { moveTemplates } from '../../../src/cli/git/moved-templates.ts'
@@ -199,56 +195,6 @@ describe('a file that is prepared for git', () => {
     expect(secrets()).toEqual(['http://127.0.0.1:1/hidden4\n'])
     expect(await notify('list')).toContain('of the team shop')
   })
-
-  it.each([
-    ['--email=ann@example.org --smtp.server=127.0.0.1:2 --smtp.user=kim', '--smtp.password-file', ['=kim', '=bob']],
-    ['--ntfy=http://127.0.0.1:1/hidden6', '--ntfy.token-file', ['hidden6', 'hidden7']],
-  ] as const)('replaces the password of all channels with the same login: %s', async (channel, flag, [own, other]) => {
-    const { notify, secrets, directory } = setUpPrepared()
-    const add = (flags: string, password: string): Promise<string> => {
-      writeFileSync(join(directory, 'password'), password)
-      return notify('add', ...flags.split(' '), `${flag}=${join(directory, 'password')}`)
-    }
-    const passwords = () => secrets().filter((secret) => secret.startsWith('pass'))
-    await add(channel, 'pass-old')
-    await add(`${channel} --team=shop`, 'pass-old')
-    await add(`${channel.replace(own, other)} --team=db`, 'pass-other')
-    await add(`${channel.replace(/ann|6/, '8')} --team=web`, 'pass-old')
-    expect(await add(`${channel} --team=pay`, 'pass-own')).toContain('again with --receiver=team-shop')
-
-    expect(await add(channel, 'pass-new')).toContain('of the receiver team-shop too')
-    expect(passwords().sort()).toEqual(['pass-new\n', 'pass-other\n', 'pass-own\n'])
-    expect(await add(channel, 'pass-new')).toContain('Nothing was changed')
-  })
-})
-
-it('gives a new token of ntfy only to the topics that accept it', async () => {
-  const tokens = new Map<string, string>()
-  const server = createServer((request, response) => {
-    void json(request).then((body) => {
-      const token = tokens.get((body as { topic: string }).topic)
-      response.writeHead(token === undefined || request.headers.authorization === `Bearer ${token}` ? 200 : 403).end()
-    })
-  }).listen(0, '127.0.0.1')
-  onTestFinished(() => void server.close())
-  await once(server, 'listening')
-  const { notify, directory } = setUp(alertmanagerFile([], 'http://127.0.0.1:1/hidden3'), [], [])
-  const add = (topic: string, team: string, token?: string): Promise<string> => {
-    const flags = [`--ntfy=http://127.0.0.1:${(server.address() as AddressInfo).port}/${topic}`, `--team=${team}`]
-    if (token === undefined) return notify('add', ...flags)
-    tokens.set(topic, token)
-    writeFileSync(join(directory, token), token)
-    return notify('add', ...flags, `--ntfy.token-file=${join(directory, token)}`)
-  }
-
-  await add('ops', 'none')
-  await add('ops', 'db')
-  expect(await add('ops', 'none', 'old')).toContain('of the receiver team-db too')
-  await add('shop', 'shop', 'old')
-  await add('web', 'web', 'old')
-  tokens.set('web', 'own')
-  expect(await add('shop', 'shop', 'own')).toContain('of the receiver team keeps its token')
-  expect((await notify('test')).match(/: sent|FAILED/g)).toEqual(Array(4).fill(': sent'))
 })
 
 describe('a team', () => {
@@ -291,10 +237,31 @@ describe('a team', () => {
     expect(await notify('add', hook('a'), '--team=shop')).toContain('Your own routes still apply')
     expect(receiversOf({ ...shop, severity: 'critical' })).toEqual(['team-shop-2', 'team-shop'])
     expect(receiversOf(shop)).toEqual(['team-shop-2'])
+  })
 
-    await notify('add', '--pagerduty=hidden')
-    await notify('remove', 'pagerduty')
-    expect(receiversOf(shop)).toEqual(['team-shop-2'])
+  it.each([
+    ['pagerduty', '--pagerduty=hidden', ['pagerduty', 'team']],
+    ['slack', '--slack=http://127.0.0.1:1/ --for=router', ['for-router', 'team']],
+  ])("ends after the user's own routes, before those that %s adds", async (_, flags, ofOthers) => {
+    const { notify, receiversOf, warnings, read, path } = setUp(handEditedFile)
+    await notify('add', ...flags.split(' '))
+    const withoutTeam = read()
+    await notify('add', hook('a'), '--team=shop')
+    const reached = (labels: object) =>
+      receiversOf({ instance: 'router', ...labels }).filter((one) => !/^(for-router|nobody-else)$/.test(one))
+    expect([shop, { ...shop, severity: 'critical' }].map(reached)).toEqual([['team-shop'], ['team-shop', 'pager']])
+    expect(receiversOf({ instance: 'router', team: 'db' })).toEqual(ofOthers)
+    expect(warnings().join()).not.toContain('misses')
+
+    const text = read()
+    writeFileSync(path, text.replace(`'team="shop"'`, '$&, severity=warning'))
+    expect(reached(shop)).toContain('team')
+    writeFileSync(path, text.replace('receiver: nobody-else', '$&\n    - { matchers: [a=b], receiver: pager }'))
+    expect(warnings().join()).toContain('Move it above the routes to nobody-else')
+
+    writeFileSync(path, text)
+    await notify('remove', 'webhook', '--team=shop')
+    expect(read()).toBe(withoutTeam)
   })
 
   it('leaves its alerts to the first route that the user writes below it', async () => {
