@@ -106,6 +106,14 @@ describe.skipIf(missing !== '')(`the published status page ${missing}`, { timeou
     expect(await shown()).toEqual(['Shop', 'no current status'])
   })
 
+  it('a badge that may not run its script shows no present state and no green', async () => {
+    const { page } = await open(healthyStatus(Date.now()), { javaScriptEnabled: false })
+    await page.goto(`${url}shop.svg`)
+    const texts = await page.locator('text:visible').allTextContents()
+    expect(texts).toEqual(['Shop', expect.stringMatching(/^was operational on \d+ /)])
+    expect(await page.locator('g rect:visible').last().getAttribute('fill')).toBe('#59626f')
+  })
+
   it('without scripts, it is complete, and expires five minutes after it was loaded', async () => {
     const { page, text } = await open(healthyStatus(Date.now()), { javaScriptEnabled: false })
     expect(await text()).toMatch(/^All services are operational[^]*out of date[^]*Payments/)

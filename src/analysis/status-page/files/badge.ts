@@ -1,7 +1,7 @@
 // The badge of a service: an SVG image with its name and state, for other pages to embed.
 //
-// In an `img` it runs no script and has no clock, so it cannot notice that it is old. It therefore says as of when its
-// state holds. In an `object` or a tab of its own, its script replaces an expired state.
+// In an `img` it runs no script and has no clock, so it cannot notice that it is old. So it is gray there, and gives
+// its state in the past tense with the time. Only its script, in an `object` or its own tab, shows a present state.
 import { serviceStateTexts, type ServiceState } from '../../../../protocols/http/availability/status-page.ts'
 import { currentMs, type PublicService, type PublicStatus } from '../public-status.ts'
 import { markup, Markup } from './markup.ts'
@@ -16,8 +16,13 @@ const colors: Readonly<Record<ServiceState, string>> = {
   maintenance: '#215ab8',
   unknown: '#59626f',
 }
+const pastTexts: Readonly<Record<Exclude<ServiceState, 'unknown'>, string>> = {
+  up: 'was operational',
+  partial: 'had a partial outage',
+  down: 'had an outage',
+  maintenance: 'was in maintenance',
+}
 const nameColor = '#2b313a'
-const timeColor = '#454d59'
 const padding = 8
 
 /** An estimate, to which `textLength` fits the text in whichever font the browser has. */
@@ -51,25 +56,29 @@ function drawing(segments: readonly Segment[]): Readonly<{ shapes: Markup[]; wid
   return { shapes, width, title: segments.map(({ text }) => text).join(', ') }
 }
 
-export function badgeSvg({ name, state }: PublicService, { checkedMs, expiresMs, timezone }: PublicStatus): string {
+export function badgeSvg({ name, state }: PublicService, status: PublicStatus): string {
+  const { publishedMs, checkedMs, expiresMs, timezone } = status
   const nameSegment = { text: name, color: nameColor }
-  const segments = [nameSegment, stateSegment(state)]
   // The times are rounded, so that a bucket does not get every badge again each minute
   const roundDown = (ms: number): number => ms - (ms % currentMs)
   const hasState = state !== 'unknown'
-  if (hasState && checkedMs !== null)
-    segments.push({ text: `as of ${printTime(roundDown(checkedMs), timezone)}`, color: timeColor })
+  const time = printTime(roundDown(checkedMs ?? publishedMs), timezone)
 
-  const current = drawing(segments)
+  const current = drawing([nameSegment, stateSegment(state)])
   const expired = drawing([nameSegment, stateSegment('unknown')])
-  const width = Math.max(current.width, expired.width)
+  const initial = hasState
+    ? drawing([nameSegment, { text: `${pastTexts[state]} on ${time}`, color: colors.unknown }])
+    : expired
+  const width = Math.max(initial.width, current.width, expired.width)
   const expiry = hasState && markup` data-expires="${roundDown(expiresMs) + currentMs}"`
+  const hidden = (id: string, { title, shapes }: typeof current): Markup =>
+    markup`<g id="${id}" display="none" data-title="${title}">${shapes}</g>`
   return markup`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="22" role="img"${expiry}>
-    <title>${current.title}</title>
+    <title>${initial.title}</title>
     <clipPath id="corners"><rect width="${width}" height="22" rx="5"/></clipPath>
     <g clip-path="url(#corners)" fill="#fff" font-family="Helvetica, Arial, sans-serif" font-size="12">
-    <g id="current">${current.shapes}</g>
-    ${hasState && markup`<g id="expired" display="none" data-title="${expired.title}">${expired.shapes}</g>`}
+    <g id="initial">${initial.shapes}</g>
+    ${hasState && [hidden('current', current), hidden('expired', expired)]}
     </g>
     ${hasState && markup`<script>${expiryScript}</script>`}
     </svg>

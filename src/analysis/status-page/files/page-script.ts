@@ -55,12 +55,16 @@ document.addEventListener('visibilitychange', refresh)
 export const badgeScript = `
 const badge = document.documentElement
 const remainingMs = badge.dataset.expires - Date.now()
+function show(id) {
+  const shown = badge.getElementById(id)
+  badge.querySelector('g[id]:not([display])').remove()
+  badge.querySelector('title').textContent = shown.dataset.title
+  shown.removeAttribute('display')
+  badge.querySelector('#corners rect').setAttribute('width', shown.getBBox().width)
+}
+if (remainingMs > 0) show('current')
 async function expire() {
-  const expired = badge.getElementById('expired')
-  badge.getElementById('current').remove()
-  badge.querySelector('title').textContent = expired.dataset.title
-  expired.removeAttribute('display')
-  badge.querySelector('#corners rect').setAttribute('width', expired.getBBox().width)
+  show('expired')
   const response = remainingMs > 0 ? await fetch(location.href, { cache: 'no-cache' }).catch(() => null) : null
   if (response?.ok) location.reload()
 }

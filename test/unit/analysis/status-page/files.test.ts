@@ -47,6 +47,6 @@ it.each([
 })
 
 it('a badge has the time of its state, and no file of a stopped server says operational', () => {
-  expect(textsOf(healthyStatus(nowMs))['shop.svg']).toContain('Shop, operational, as of 9 Jan 2027, 17:20 CET')
+  expect(textsOf(healthyStatus(nowMs))['shop.svg']).toContain('Shop, was operational on 9 Jan 2027, 17:20 CET')
   expect(Object.values(textsOf(withoutStates(healthyStatus(nowMs)))).join()).not.toMatch(/operational|"state":"up"/i)
 })
