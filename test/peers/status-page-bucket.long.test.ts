@@ -103,6 +103,7 @@ it.skipIf(minioMissing + natsMissing)(
 
     // A node that returns must not publish what it knew before
     expect(await change(b, 'destinations', { bucket: '' })).toBe('done')
+    expect((await (await fetch(`${b.url}/api/promhive/status_page`)).json()).data.publications).toEqual([])
     await eventually(published).toBeNull()
     const returned = await hive.start('a')
     await eventually(

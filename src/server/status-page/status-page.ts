@@ -227,13 +227,17 @@ export class StatusPage implements StatusPageBackend {
       node === own ? this.#publisher.used : (this.#deps.statusPage.nodes.get(String(node))?.destinations ?? [])
     const nodeName = (node: number): string =>
       this.#deps.membership?.table.nodes.find(({ number }) => number === node)?.name ?? ''
+    // A record may be behind the settings: its node has yet to remove the page, or has died and still counts as live
+    const isShown = (used: UsedDestination): boolean => used.problem !== '' || this.#publisher.isWanted(used)
     return [own, ...liveNodes].flatMap((node) =>
-      usedBy(node).map(({ kind, address, problem }) => ({
-        kind,
-        address: kind === 'bucket' ? this.#bucketFile : address,
-        node: nodeName(node),
-        problem: problem || null,
-      })),
+      usedBy(node)
+        .filter(isShown)
+        .map(({ kind, address, problem }) => ({
+          kind,
+          address: kind === 'bucket' ? this.#bucketFile : address,
+          node: nodeName(node),
+          problem: problem || null,
+        })),
     )
   }
 

@@ -78,6 +78,11 @@ export class Publisher {
     return Array.from(this.#outlets.values(), ({ kind, address, problem }) => ({ kind, address, problem }))
   }
 
+  /** Whether the settings ask for the page to be there. */
+  isWanted(place: Place): boolean {
+    return placesOf(this.#deps.destinations()).some((wanted) => keyOf(wanted) === keyOf(place))
+  }
+
   /** Runs a round, and then further ones for as long as there is a destination. Never rejects. */
   async refresh(): Promise<void> {
     const { clock, logger } = this.#deps
@@ -158,8 +163,7 @@ export class Publisher {
   async #withdraw(outlet: Outlet): Promise<void> {
     if (!(await outlet.withdraw()))
       this.#deps.logger.warn({}, 'The bucket is no longer configured here, so the status page may remain in it')
-    const isWantedAgain = placesOf(this.#deps.destinations()).some((place) => keyOf(place) === keyOf(outlet))
-    if (outlet.problem === '' && !isWantedAgain) this.#outlets.delete(keyOf(outlet))
+    if (outlet.problem === '' && !this.isWanted(outlet)) this.#outlets.delete(keyOf(outlet))
   }
 
   #writesBucket({ checkedMs }: PublicStatus): boolean {
