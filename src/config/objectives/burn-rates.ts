@@ -20,6 +20,12 @@ export const burnKeepsFiringMs = 15 * minuteMs
 /** Marks an element of a result whose alert must not begin to fire yet. */
 export const waitsLabel = 'promhive_waits'
 
+/** Gives the elements of `expr` that label. */
+export const markedAsWaiting = (expr: string): string => `label_replace(${expr}, "${waitsLabel}", "true", "", "")`
+
+/** The built-in alerts for the outage of a check or a probe, as a pattern. */
+export const checkOutageAlerts = 'SiteDown|PortDown|PingFailed|ProbeFailed'
+
 /** The end of a summary, for a rule whose value is the burn rate. */
 export const burnText = 'its error budget {{ printf "%.1f" $value }} times as fast as its objective allows'
 
