@@ -1,6 +1,8 @@
 // Lets the rules of a server use its embedded Alertmanager without HTTP: they post alerts to it, and read back which of
 // their alerts it holds as firing.
 import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
+import { isMutedBroadly } from '../../src/alerting/alertmanager/muting/silence-scope.ts'
+import { silenceState } from '../../src/alerting/alertmanager/shared-state.ts'
 import type { IntegrationDeliveries } from '../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.ts'
@@ -18,6 +20,8 @@ export type OwnAlertmanager = StoredAlerts &
     take: (alerts: readonly OutgoingAlert[]) => boolean
     /** Whether the routes send an alert with these labels to a receiver that has an integration. */
     reachesIntegration: (labels: Labels) => boolean
+    /** Whether an alert with these labels is silenced now, but by no silence that was made for its target. */
+    isMutedBroadly: (labels: Labels) => boolean
     /** The last deliveries of each integration. */
     deliveries: () => readonly IntegrationDeliveries[]
     /** Ends the failure of an integration, because a user has dismissed it. */
@@ -46,6 +50,10 @@ export function ownAlertmanager(
   return {
     lacksAlerts,
     reachesIntegration: (labels) => alertmanager.reachesIntegration(labels),
+    isMutedBroadly(labels) {
+      const matching = alertmanager.silences.matching(labels)
+      return isMutedBroadly(matching.filter((silence) => silenceState(silence, alertmanager.nowMs()) === 'active'))
+    },
     deliveries: () => alertmanager.deliveries.list(),
     endFailure: (integration) => alertmanager.deliveries.dismissFailure(integration),
     deliveryMetrics: () => alertmanager.deliveries.metrics(),

@@ -58,6 +58,7 @@ export type ScrapeManagerSetup = Readonly<{
   userAgent: string
   runCheck?: ScrapeDependencies['runCheck']
   isInMaintenance?: ScrapeDependencies['isInMaintenance']
+  isOutageMutedBroadly?: ScrapeDependencies['isOutageMutedBroadly']
   causeOfRequest?: ScrapeDependencies['causeOfRequest']
   areDetailsWanted?: ScrapeDependencies['areDetailsWanted']
   tenantLabel?: ScrapeDependencies['tenantLabel']
@@ -122,6 +123,7 @@ export class ScrapeManager {
       userAgent: setup.userAgent,
       runCheck: setup.runCheck,
       isInMaintenance: setup.isInMaintenance,
+      isOutageMutedBroadly: setup.isOutageMutedBroadly,
       causeOfRequest: setup.causeOfRequest,
       areDetailsWanted: setup.areDetailsWanted,
       tenantLabel: setup.tenantLabel,

@@ -28,6 +28,8 @@ export const checkMetrics = {
   lastSuccess: 'promhive_check_last_success_timestamp_seconds',
   /** 1. It exists only while a maintenance window covers the check. */
   maintenance: 'promhive_check_maintenance',
+  /** 1. It exists only while the check fails, and only silences that were not made for it mute its alert. */
+  muted: 'promhive_check_muted',
 } as const
 
 /** A cron job posts a form with `token` and `exit_code` to this path, followed by a slash and its name. */

@@ -1,6 +1,15 @@
 # What each part may import besides itself. The longest matching path counts; test/tidy/imports.test.ts checks it.
 incidents: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]
-availability/maintenance: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting, cluster/shared-state]
+availability/maintenance:
+  [
+    src/core/base,
+    src/core/model,
+    src/core/ports,
+    protocols,
+    src/alerting,
+    cluster/shared-state,
+    src/analysis/availability/kinds.ts,
+  ]
 status-page: [src/core/base, src/core/model, src/core/ports, protocols, cluster/shared-state, src/analysis/availability]
 backtest:
   [

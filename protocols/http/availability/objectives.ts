@@ -27,7 +27,13 @@ export const objectiveMetrics = {
   failedRate: 'promhive_objective_failed_rate',
   /** All requests per second, likewise. */
   totalRate: 'promhive_objective_total_rate',
+  /** The failed requests of the last minutes that a sum of `failedRate` has yet to count. */
+  failedRemainder: 'promhive_objective_failed_remainder',
+  totalRemainder: 'promhive_objective_total_remainder',
 } as const
+
+/** The range of the recorded rates. A shorter one would miss counters that are scraped rarely or arrive late. */
+export const recordedMinutes = 5
 
 /** The series that must be kept as long as the history of availability. */
 export const keptObjectiveMetricNames: readonly string[] = [
@@ -35,6 +41,8 @@ export const keptObjectiveMetricNames: readonly string[] = [
   objectiveMetrics.ofRequests,
   objectiveMetrics.failedRate,
   objectiveMetrics.totalRate,
+  objectiveMetrics.failedRemainder,
+  objectiveMetrics.totalRemainder,
 ]
 
 /** The label that has the name of an objective for requests. */

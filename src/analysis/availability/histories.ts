@@ -6,17 +6,28 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { dayMs } from '../../core/base/time/units.ts'
-import { labelsKey, labelValue, metricNameLabel, valuesKey, withLabel, type Labels } from '../../core/model/labels.ts'
+import {
+  labelPairs,
+  labelsKey,
+  labelValue,
+  metricName,
+  metricNameLabel,
+  valuesKey,
+  withLabel,
+  type Labels,
+} from '../../core/model/labels.ts'
 import { noRuns, type Runs } from '../../core/model/runs/sample-runs.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import { cronRunsOf, type CronRun } from './cron-runs.ts'
-import { covers } from './maintenance/coverage.ts'
+import { isScraped } from './kinds.ts'
+import { covers, outageAlertNames } from './maintenance/coverage.ts'
 import type { MaintenanceWindow, MaintenanceWindows } from './maintenance/window.ts'
+import { withHandovers } from './renames.ts'
 import { availabilityMetrics } from './series.ts'
-import type { ReportSource, Selector } from './source.ts'
+import type { ExporterSignal, ReportSource, Selector, SeriesRuns } from './source.ts'
 import { newestOf, spansWithin, worstOf, type Span } from './spans.ts'
 import { lastCheckIn, marginMs, statesOf } from './states.ts'
-import { isScraped, type Target, type TargetSeries } from './targets.ts'
+import type { Target, TargetSeries } from './targets.ts'
 
 /** What happened to a target in one slice. */
 export type History = Readonly<{
@@ -26,7 +37,11 @@ export type History = Readonly<{
   /** The newest check of each of its series that has one. */
   lastChecks: readonly Readonly<{ atMs: number; labels: Labels }>[]
 }>
-type RunsLookup = (metric: string, labels: Labels) => Runs
+type RunsLookup = Readonly<{
+  runsOf: (metric: string, labels: Labels) => Runs
+  /** Those of the exporter with these labels that have a failure. They may have further labels. */
+  signalsOf: (labels: Labels) => readonly Readonly<{ alert: string; runs: Runs }>[]
+}>
 
 const sliceMs = 45 * dayMs
 const namesPerBatch = 25
@@ -65,28 +80,28 @@ export async function* readHistories(
   /** @param batch lists of targets with the same name, which a selector does not tell apart. */
   async function* readBatch(batch: readonly (readonly Target[])[]): AsyncGenerator<History> {
     const runsMax = batch.length === 1 ? Infinity : runsPerBatchMax
-    const runsOf = await readRuns(source, batch.flat(), withMargins(slice), runsMax)
-    if (runsOf === null) {
+    const lookup = await readRuns(source, batch.flat(), withMargins(slice), runsMax)
+    if (lookup === null) {
       yield* readBatch(batch.slice(0, batch.length >> 1))
       yield* readBatch(batch.slice(batch.length >> 1))
       return
     }
     for (const target of batch.flat()) {
-      yield historyOf(target, slice, runsOf, windows, source.replicaLabels)
+      yield historyOf(target, slice, lookup, windows, source.replicaLabels)
       await source.pause()
     }
   }
 
   const stored = targets.filter(({ series }) => series.length > 0)
-  for (const alike of Map.groupBy(stored, (target) => metricsOf(target).join()).values()) {
+  for (const alike of Map.groupBy(stored, (target) => metricsOf(target, source).join()).values()) {
     const namesakes = [...Map.groupBy(alike, ({ name }) => name).values()]
     for (let i = 0; i < namesakes.length; i += namesPerBatch) yield* readBatch(namesakes.slice(i, i + namesPerBatch))
   }
 }
 
-function metricsOf({ kind }: Target): string[] {
+function metricsOf({ kind }: Target, { exporterSignals }: ReportSource): string[] {
   const { up, probe, interval, deadline, missed, nextRun, lastReport, lastSuccess } = availabilityMetrics
-  if (isScraped(kind)) return [up, interval]
+  if (isScraped(kind)) return [up, interval, ...exporterSignals.map(({ metric }) => metric)]
   return kind === 'cron' ? [probe, interval, deadline, missed, nextRun, lastReport, lastSuccess] : [probe, interval]
 }
 
@@ -98,27 +113,43 @@ async function readRuns(
   runsMax: number,
 ): Promise<RunsLookup | null> {
   try {
-    const series = await source.runs(selectorOf(metricsOf(targets[0]!), targets), range, runsMax)
-    const byLabels = new Map(series.map(({ labels, runs }) => [labelsKey(labels), runs]))
-    return (metric, labels) => byLabels.get(labelsKey(withLabel(labels, metricNameLabel, metric))) ?? noRuns
+    const series = await source.runs(selectorOf(metricsOf(targets[0]!, source), targets), range, runsMax)
+    return lookupOf(series, source.exporterSignals)
   } catch (thrown) {
     if (Number.isFinite(runsMax) && thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE') return null
     throw thrown
   }
 }
 
+function lookupOf(series: readonly SeriesRuns[], exporterSignals: readonly ExporterSignal[]): RunsLookup {
+  const byLabels = new Map(series.map(({ labels, runs }) => [labelsKey(labels), runs]))
+  const failedSignals = exporterSignals.flatMap(({ metric, alert }) =>
+    series
+      .filter(({ labels, runs }) => metricName(labels) === metric && runs.values.includes(0))
+      .map((signal) => ({ ...signal, alert })),
+  )
+  return {
+    runsOf: (metric, labels) => byLabels.get(labelsKey(withLabel(labels, metricNameLabel, metric))) ?? noRuns,
+    signalsOf: (labels) =>
+      failedSignals.filter((signal) =>
+        labelPairs(labels).every(([name, value]) => labelValue(signal.labels, name) === value),
+      ),
+  }
+}
+
 function historyOf(
   target: Target,
   slice: HalfOpenRange,
-  runsOf: RunsLookup,
+  { runsOf, signalsOf }: RunsLookup,
   windows: readonly MaintenanceWindow[],
   replicaLabels: readonly string[],
 ): History {
   const { kind } = target
   const checksOf = ({ labels }: TargetSeries): Runs =>
     runsOf(isScraped(kind) ? availabilityMetrics.up : availabilityMetrics.probe, labels)
-  const windowsOf = ({ labels }: TargetSeries): MaintenanceWindow[] =>
-    windows.filter((window) => covers(window, { kind, labels, newestLabels: target.labels }))
+  const windowsOf = ({ labels }: TargetSeries, alertNames?: readonly string[]): MaintenanceWindow[] =>
+    windows.filter((window) => covers(window, { kind, labels, newestLabels: target.labels, alertNames }))
+  const ownSeries = target.series.map((series) => withHandovers(series, checksOf(series)))
 
   const spansOfReplica = (replica: readonly TargetSeries[]): readonly Span[] => {
     const all = replica.map((owned) => ({
@@ -126,35 +157,39 @@ function historyOf(
       intervals: runsOf(availabilityMetrics.interval, owned.labels),
       owned,
     }))
-    const spansOf = (series: (typeof all)[number]): readonly Span[] =>
-      statesOf({
-        ...series,
-        others: all.filter((other) => other !== series),
-        windows: series.checks.values.includes(0) ? windowsOf(series.owned) : [],
-      })
+    const spansOf = (series: (typeof all)[number]): readonly Span[] => {
+      const { checks, owned } = series
+      const others = all.filter((other) => other !== series)
+      const spans = statesOf({ ...series, others, windows: checks.values.includes(0) ? windowsOf(owned) : [] })
+      // The scrape of an exporter succeeds even if its service is down
+      const ofService = signalsOf(owned.labels).map(({ alert, runs }) =>
+        statesOf({ ...series, checks: runs, others, windows: windowsOf(owned, [...outageAlertNames[kind], alert]) }),
+      )
+      return ofService.reduce<readonly Span[]>(worstOf, spans)
+    }
     return all.map(spansOf).reduce(newestOf)
   }
-  const replicas = Map.groupBy(target.series, ({ labels }) => valuesKey(labels, replicaLabels))
+  const replicas = Map.groupBy(ownSeries, ({ labels }) => valuesKey(labels, replicaLabels))
   const spans = Array.from(replicas.values(), spansOfReplica).reduce(worstOf)
 
-  const lastChecks = target.series.flatMap((series) => {
+  const lastChecks = ownSeries.flatMap((series) => {
     const range = { startMs: Math.max(series.startMs, slice.startMs), endMs: Math.min(series.endMs, slice.endMs) }
     const atMs = lastCheckIn(checksOf(series), range)
     return atMs === null ? [] : [{ atMs, labels: series.labels }]
   })
 
-  const cronRuns = kind === 'cron' ? cronRunsIn(slice, target, runsOf, windowsOf) : []
+  const cronRuns = kind === 'cron' ? cronRunsIn(slice, ownSeries, runsOf, windowsOf) : []
   return { target, spans: spansWithin(spans, slice), cronRuns, lastChecks }
 }
 
 /** A run that is late or fails during maintenance is left out. */
 function cronRunsIn(
   slice: HalfOpenRange,
-  target: Target,
-  runsOf: RunsLookup,
+  ownSeries: readonly TargetSeries[],
+  runsOf: RunsLookup['runsOf'],
   windowsOf: (series: TargetSeries) => readonly HalfOpenRange[],
 ): CronRun[] {
-  const samples = target.series.map((series) => ({
+  const samples = ownSeries.map((series) => ({
     deadline: runsOf(availabilityMetrics.deadline, series.labels),
     missed: runsOf(availabilityMetrics.missed, series.labels),
     nextRun: runsOf(availabilityMetrics.nextRun, series.labels),
@@ -162,7 +197,7 @@ function cronRunsIn(
     lastSuccess: runsOf(availabilityMetrics.lastSuccess, series.labels),
     owned: series,
   }))
-  const windows = target.series.flatMap(windowsOf)
+  const windows = ownSeries.flatMap((series) => windowsOf(series))
   const isIn = ({ startMs, endMs }: HalfOpenRange, atMs: number): boolean => startMs <= atMs && atMs < endMs
   return cronRunsOf(samples).filter(
     ({ atMs, result }) => isIn(slice, atMs) && (result === 'onTime' || !windows.some((window) => isIn(window, atMs))),

@@ -1,5 +1,5 @@
 // Follows a target whose labels were changed in a file, or by discovery. Nothing records such a change, so the times of
-// the checks must show it: with the same job and instance, one target begins as another ends.
+// the checks must show it: with the same job and instance, one target begins after another has ended.
 //
 //   env="test"   ────────┤              site="1"   ────────┤
 //   env="prod"           ├────────      site="2"   ─────────────────
@@ -7,14 +7,19 @@
 import { renameDelayMs } from '../../../protocols/http/targets/changed-targets.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
-import { valuesKey } from '../../core/model/labels.ts'
+import { labelValue, valuesKey } from '../../core/model/labels.ts'
 import { readHistories, slicesOf } from './histories.ts'
 import { noMaintenance } from './maintenance/window.ts'
 import type { ReportSource } from './source.ts'
-import { dividedByTeam, ignoredLabelsOf, type Target } from './targets.ts'
+import { dividedByTeam, ignoredLabelsOf, nameKey, type Target } from './targets.ts'
 
-/** `known`: the times in which a target's state is known, in order. They outlast its last check. */
-type Life = Readonly<{ known: readonly HalfOpenRange[]; lastCheckMs: number }>
+type Life = Readonly<{
+  /** The times in which a target's state is known, in order. They outlast its last check. */
+  known: readonly HalfOpenRange[]
+  lastCheckMs: number
+  /** For how long it may have been checked beside the series that continues it. */
+  overlapMsMax: number
+}>
 
 /** The new series may wait for a restart. */
 const handoverMs = 15 * minuteMs
@@ -64,7 +69,7 @@ async function separateTeams(
 
 /** Whether `other` was running at the end of a life, and for longer than a handover explains. */
 function ranSideBySide(life: Life, other: Life): boolean {
-  const earlier = { ...life, lastCheckMs: life.lastCheckMs - renameDelayMs }
+  const earlier = { ...life, lastCheckMs: life.lastCheckMs - life.overlapMsMax - 1 }
   const ranBefore = endsBeside(earlier, life) && endsBeside(earlier, other)
   return endsBeside(life, other) && (ranBefore || ranMostlyBeside(life, other))
 }
@@ -96,7 +101,8 @@ function continues(later: Life, earlier: Life): boolean {
   // It may have ended as `earlier` began, if a change was taken back
   const next = later.known.find(({ endMs }) => endMs > Math.min(first.startMs + handoverMs, last.endMs))
   if (next === undefined || next.startMs <= first.startMs) return false
-  const takesOver = next.startMs >= earlier.lastCheckMs - renameDelayMs && next.startMs <= last.endMs + handoverMs
+  const takesOver =
+    next.startMs >= earlier.lastCheckMs - earlier.overlapMsMax && next.startMs <= last.endMs + handoverMs
   return takesOver && later.known.at(-1)!.endMs > last.endMs && !ranMostlyBeside(earlier, later)
 }
 
@@ -114,12 +120,29 @@ function endsBeside({ lastCheckMs }: Life, other: Life): boolean {
   return other.known.some(({ startMs, endMs }) => startMs <= lastCheckMs && lastCheckMs < endMs)
 }
 
+/**
+ * One server stops the old target before it starts the new one, but each of several servers does so in its own time.
+ * If a change is on record, an overlap does not disprove it.
+ */
+function overlapMsMaxOf({ labels, series }: Target, { isHive, replicaLabels, configured }: ReportSource): number {
+  const hasReplicas = series.some((each) => replicaLabels.some((name) => labelValue(each.labels, name) !== ''))
+  const hasRecordedChange = configured.some(
+    (target) => target.formerNames.length > 0 && nameKey(target.labels) === nameKey(labels),
+  )
+  return isHive || hasReplicas || hasRecordedChange ? renameDelayMs : 0
+}
+
 async function readLives(
   source: ReportSource,
   targets: readonly Target[],
   range: HalfOpenRange,
 ): Promise<ReadonlyMap<Target, Life>> {
-  const lives = new Map(targets.map((target) => [target, { known: [] as HalfOpenRange[], lastCheckMs: -Infinity }]))
+  const lives = new Map(
+    targets.map((target) => [
+      target,
+      { known: [] as HalfOpenRange[], lastCheckMs: -Infinity, overlapMsMax: overlapMsMaxOf(target, source) },
+    ]),
+  )
   for (const slice of slicesOf(range)) {
     for await (const { target, spans, lastChecks } of readHistories(source, noMaintenance, targets, slice)) {
       const life = lives.get(target)!

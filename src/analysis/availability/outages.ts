@@ -4,12 +4,13 @@ import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../../core/model/labels.ts'
 import { selectorOf, slicesOf } from './histories.ts'
+import { isScraped } from './kinds.ts'
 import { outageAlertNames } from './maintenance/coverage.ts'
 import { availabilityMetrics } from './series.ts'
 import type { ReportSource } from './source.ts'
 import type { Span } from './spans.ts'
 import { marginMs } from './states.ts'
-import { isScraped, splitOwnLabel, type Target } from './targets.ts'
+import { splitOwnLabel, type Target } from './targets.ts'
 
 /** A cause was recorded with the checks from `firstMs` to `lastMs`. */
 type Cause = Readonly<{ text: string; firstMs: number; lastMs: number }>

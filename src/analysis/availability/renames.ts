@@ -7,7 +7,9 @@
 // A configured target has its former names in its labels. It also stores them as series, which outlast its
 // removal, and arrive from agents.
 import { renameDelayMs } from '../../../protocols/http/targets/changed-targets.ts'
+import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { labelsKey, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import type { Runs } from '../../core/model/runs/sample-runs.ts'
 import { machineLabel } from '../../core/model/targets/setting-labels.ts'
 import type { ConfiguredTarget, SeriesRuns } from './source.ts'
 
@@ -42,6 +44,24 @@ export function renamesOfSeries({ labels, runs }: SeriesRuns): Rename[] {
       byTime.getOrInsert(untilMs, { ...former, machine: null, untilMs, later, seenMs: runs.firstTimes[i]! })
   }
   return [...byTime.values()]
+}
+
+/**
+ * Moves the bounds of an ownership to where the series has really changed hands. `ownersOf` reads no checks, and so
+ * allows each rename its longest delay.
+ */
+export function withHandovers<T extends HalfOpenRange>(owned: T, checks: Runs): T {
+  const { firstTimes, lastTimes, values } = checks
+  const handoverBy = (latestMs: number): number => {
+    if (!Number.isFinite(latestMs)) return latestMs
+    const renamedMs = latestMs - renameDelayMs
+    // The renamed target ends its old series with a staleness marker, unless another target continues that at once
+    const marker = values.findIndex((value, run) => Number.isNaN(value) && firstTimes[run]! >= renamedMs)
+    if (marker >= 0 && firstTimes[marker]! < latestMs) return firstTimes[marker]!
+    const next = lastTimes.findIndex((lastMs) => lastMs >= latestMs)
+    return next < 0 || Number.isNaN(values[next]) ? latestMs : renamedMs
+  }
+  return { ...owned, startMs: handoverBy(owned.startMs), endMs: handoverBy(owned.endMs) }
 }
 
 export class Renames {

@@ -6,13 +6,15 @@ import {
   objectiveMetrics,
   objectiveWindowMs,
   percentOfRatio,
+  recordedMinutes,
   remainingBudget,
   successPercent,
   type ObjectiveSource,
   type RequestObjective,
 } from '../../../protocols/http/availability/objectives.ts'
+import { clamp } from '../../core/base/extremes.ts'
 import { dayMs, minuteMs } from '../../core/base/time/units.ts'
-import { compareText, labelsKey, labelsToObject, labelValue, type Labels } from '../../core/model/labels.ts'
+import { compareText, labelsKey, labelsToObject, labelValue, quote, type Labels } from '../../core/model/labels.ts'
 import { teamLabel } from '../../core/model/targets/setting-labels.ts'
 
 /** An objective whose rules run now. `labels` are those of its series. */
@@ -35,17 +37,14 @@ const noRequests: Requests = { good: 0, bad: 0 }
 /** What the series of an objective say. `labels` and `percent` are the newest. */
 type Recorded = Readonly<{ labels: Labels; percent: number; startMs: number }>
 
-/** Longer periods are read in coarser steps, which still miss nothing, because each rate is over five minutes. */
-const stepMsFor = (rangeMs: number): number => (rangeMs <= 32 * dayMs ? minuteMs : 5 * minuteMs)
-
-/** Equal steps weigh the samples by time, even if the group's interval has changed. */
-const inSteps = (expr: string, rangeMs: number): string => `${expr}[${rangeMs}ms:${stepMsFor(rangeMs)}ms]`
+/** In longer periods, each step has a whole rate over five minutes, and so leaves no remainder. */
+const stepMsFor = (rangeMs: number): number => (rangeMs <= 32 * dayMs ? minuteMs : recordedMinutes * minuteMs)
 
 export async function listRequestObjectives(
   period: ReportPeriod,
   deps: ObjectiveDependencies,
 ): Promise<RequestObjective[]> {
-  const reader = new ObjectiveReader(deps)
+  const reader = new ObjectiveReader(deps, period.endMs)
   const periodMs = Math.max(1, period.endMs - period.startMs)
   const running = new Map(deps.running.map((objective) => [reader.keyOf(objective.labels), objective]))
   const recorded = await reader.recorded(periodMs)
@@ -81,11 +80,18 @@ function dataStartOf(recorded: Recorded, { startMs, endMs }: ReportPeriod): numb
   return recorded.startMs > startMs + stepMsFor(endMs - startMs) ? recorded.startMs : startMs
 }
 
+/** The value of a metric at a step of a subquery, or that long before it. */
+type Select = (metric: string, agoMs?: number) => string
+
+const offset = (ms: number): string => (ms === 0 ? '' : ` offset ${ms}ms`)
+
 class ObjectiveReader {
   readonly #deps: ObjectiveDependencies
+  readonly #endMs: number
 
-  constructor(deps: ObjectiveDependencies) {
+  constructor(deps: ObjectiveDependencies, endMs: number) {
     this.#deps = deps
+    this.#endMs = Math.floor(endMs)
   }
 
   /** An objective keeps its history when any other label changes, such as its team. */
@@ -96,12 +102,12 @@ class ObjectiveReader {
   /** By key, the objectives that have samples in the range. */
   async recorded(rangeMs: number): Promise<Map<string, Recorded>> {
     const metric = objectiveMetrics.ofRequests
-    const times = inSteps(`timestamp(${metric})`, rangeMs)
+    const times = this.#inSteps(rangeMs, (select) => `timestamp(${select(metric)})`)
     const lastTimes = await this.#read(`max_over_time(${times})`)
     if (lastTimes.length === 0) return new Map()
     const firstTimes = new Map((await this.#read(`min_over_time(${times})`)).map((s) => [labelsKey(s.labels), s.value]))
     // The addition drops the metric's name
-    const ratios = await this.#read(`last_over_time(${inSteps(metric, rangeMs)}) + 0`)
+    const ratios = await this.#read(`last_over_time(${this.#inSteps(rangeMs, (select) => select(metric))}) + 0`)
     const ratioOf = new Map(ratios.map(({ labels, value }) => [labelsKey(labels), value]))
 
     const recorded = new Map<string, Recorded>()
@@ -118,22 +124,47 @@ class ObjectiveReader {
 
   /** By key, the share of the range in which an objective's rules have run, with or without requests. */
   async recordedShares(rangeMs: number): Promise<Map<string, number>> {
-    const steps = await this.#sums(`count_over_time(${inSteps(objectiveMetrics.ofRequests, rangeMs)})`)
+    const ratios = this.#inSteps(rangeMs, (select) => select(objectiveMetrics.ofRequests))
+    const steps = await this.#sums(`count_over_time(${ratios})`)
     return new Map(Array.from(steps, ([key, count]) => [key, Math.min(1, (count * stepMsFor(rangeMs)) / rangeMs)]))
   }
 
-  /** By key. The amounts are sums of rates, so only their ratio means something. */
+  /** By key. */
   async requests(rangeMs: number): Promise<Map<string, Requests>> {
-    // One rate that is not a number would spoil the sum of a month
-    const sumsOf = (metric: string) => this.#sums(`sum_over_time(${inSteps(`(${metric} >= 0 < Inf)`, rangeMs)})`)
-    const failed = await sumsOf(objectiveMetrics.failedRate)
-    const totals = await sumsOf(objectiveMetrics.totalRate)
+    const { failedRate, failedRemainder, totalRate, totalRemainder } = objectiveMetrics
+    const failed = await this.#sums(this.#countQuery(failedRate, failedRemainder, rangeMs))
+    const totals = await this.#sums(this.#countQuery(totalRate, totalRemainder, rangeMs))
     return new Map(
       Array.from(totals, ([key, total]) => {
-        const bad = Math.min(total, failed.get(key) ?? 0)
-        return [key, { good: total - bad, bad }]
+        // Rates are estimates, so a count can be slightly negative or too high
+        const all = Math.max(0, total)
+        const bad = clamp(failed.get(key) ?? 0, 0, all)
+        return [key, { good: all - bad, bad }]
       }),
     )
+  }
+
+  /** The number of requests in the range. Each step adds its part of the rate, and the change of the remainder. */
+  #countQuery(rate: string, remainder: string, rangeMs: number): string {
+    const stepMs = stepMsFor(rangeMs)
+    const keyLabels = [objectiveLabel, this.#deps.tenantLabel].filter(Boolean).map(quote).join(', ')
+    const counts = this.#inSteps(rangeMs, (select) => {
+      // One value that is not a number would spoil the sum of a month
+      const valueOf: Select = (metric, agoMs) => `sum by (${keyLabels}) (${select(metric, agoMs)} >= 0 < Inf)`
+      const remainderAt = (agoMs: number): string => `(${valueOf(remainder, agoMs)} or 0 * ${valueOf(rate)})`
+      const part = `${valueOf(rate)} * ${stepMs / 1000}`
+      return stepMs === minuteMs ? `${part} + ${remainderAt(0)} - ${remainderAt(stepMs)}` : part
+    })
+    return `sum_over_time(${counts})`
+  }
+
+  /** A subquery. Equal steps weigh the samples by time, even if the group's interval has changed. */
+  #inSteps(rangeMs: number, exprOf: (select: Select) => string): string {
+    const stepMs = stepMsFor(rangeMs)
+    // Steps are at multiples of their length. The two offsets move them, so that the last is at the period's end
+    const shiftMs = this.#endMs % stepMs
+    const expr = exprOf((metric, agoMs = 0) => metric + offset(agoMs - shiftMs))
+    return `(${expr})[${rangeMs}ms:${stepMs}ms]${offset(shiftMs)}`
   }
 
   async #sums(expr: string): Promise<Map<string, number>> {

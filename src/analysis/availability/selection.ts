@@ -6,16 +6,17 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { escapeRegex } from '../../core/base/escapes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
-import { labelsKey, labelValue, metricNameLabel, quote, valuesKey, type Labels } from '../../core/model/labels.ts'
+import { labelsKey, labelValue, metricNameLabel, quote, type Labels } from '../../core/model/labels.ts'
 import { equals, type Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import { machineLabel, teamLabel } from '../../core/model/targets/setting-labels.ts'
+import { isScraped } from './kinds.ts'
 import { joinLabelChanges } from './label-changes.ts'
 import { Renames, renamesOfSeries, renamesOfTarget } from './renames.ts'
 import { availabilityMetrics } from './series.ts'
 import type { ReportRequest } from './service.ts'
 import type { ConfiguredTarget, ReportSource, Selector } from './source.ts'
-import { ignoredLabelsOf, instanceOfId, isScraped, targetsOf, teamOf, type Target } from './targets.ts'
+import { ignoredLabelsOf, instanceOfId, nameKey, targetsOf, teamOf, type Target } from './targets.ts'
 
 export type Selection = Readonly<{
   targets: readonly Target[]
@@ -137,7 +138,6 @@ function isOnMachine(labels: Labels, name: string): boolean {
 function targetsNamed(name: string, targets: readonly Target[], renames: Renames): readonly Target[] {
   const namesakes = targets.filter((target) => isSameAddress(target.name, name))
   const renamed = renames.lastOwnerOf(name)
-  const nameKey = (labels: Labels): string => valuesKey(labels, ['job', 'instance'])
   const onMachine = targets.filter(({ labels }) => isOnMachine(labels, name))
 
   const meanings = [

@@ -21,9 +21,15 @@ export type ConfiguredTarget = Readonly<{
   objectivePercent: number | null
 }>
 
+/** A metric that is 0 while an exporter cannot reach its service, such as `pg_up`, and the built-in alert for that. */
+export type ExporterSignal = Readonly<{ metric: string; alert: string }>
+
 /** The reads throw UNAVAILABLE if samples are known to be missing. */
 export interface ReportSource {
   readonly configured: readonly ConfiguredTarget[]
+  readonly exporterSignals: readonly ExporterSignal[]
+  /** The nodes of a hive learn of a changed target at different times. */
+  readonly isHive: boolean
   /** The labels that tell the servers of an HA pair apart. */
   readonly replicaLabels: readonly string[]
   /** The label whose values are the tenants; '' if there are none. */

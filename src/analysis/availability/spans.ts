@@ -8,7 +8,7 @@ export type Span = Readonly<{
   state: 'up' | 'down' | 'maintenance'
   /** The window that makes it maintenance; otherwise null. */
   maintenanceId: string | null
-  /** Since when its series has been checked without a gap; -Infinity if it should yield to any other. */
+  /** Since when its series has been checked without a gap. */
   knownSinceMs: number
 }>
 

@@ -7,7 +7,6 @@
 //                         a check holds until the next one, and for at most two of its intervals
 //
 // A check that cannot run stores a staleness marker in place of a result, so it is unknown too.
-import { renameDelayMs } from '../../../protocols/http/targets/changed-targets.ts'
 import { clamp, smallest } from '../../core/base/extremes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
@@ -43,9 +42,7 @@ export function statesOf({ checks, intervals, owned, others = [], windows }: Sta
   const spans: Span[] = []
   const hold = (startMs: number, endMs: number, state: Span['state']): void => {
     const last = spans.at(-1)
-    // A series that resumes after its rename may be of a target that has taken the name, so it yields to the new one
-    const resumedMs = startMs > owned.endMs - renameDelayMs ? -Infinity : startMs
-    const knownSinceMs = last?.endMs === startMs ? last.knownSinceMs : resumedMs
+    const knownSinceMs = last?.endMs === startMs ? last.knownSinceMs : startMs
     appendSpan(spans, { startMs, endMs, state, maintenanceId: null, knownSinceMs })
   }
   const holdMsOf = (run: number, index: number): number => {

@@ -1,7 +1,7 @@
 // Groups series into targets. A target is identified by its newest labels, apart from its team and the labels of
 // replicas. Its history may be in several series, because it was renamed or has changed its team.
 import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
-import { checkKinds, type CheckKind } from '../../../protocols/http/checks.ts'
+import { checkKinds } from '../../../protocols/http/checks.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
 import {
   compareLabels,
@@ -17,6 +17,7 @@ import {
   type Labels,
 } from '../../core/model/labels.ts'
 import { teamLabel } from '../../core/model/targets/setting-labels.ts'
+import { kindOfCheck } from './kinds.ts'
 import type { Renames } from './renames.ts'
 import { availabilityMetrics } from './series.ts'
 import type { ConfiguredTarget, ReportSource } from './source.ts'
@@ -54,8 +55,6 @@ export function ignoredLabelsOf({ replicaLabels, tenantLabel }: ReportSource): S
   return new Set([teamLabel, ...replicaLabels].filter((name) => name !== tenantLabel))
 }
 
-export const kindOfCheck = (kind: CheckKind): ReportedKind => (kind === 'http' ? 'site' : kind)
-export const isScraped = (kind: ReportedKind): boolean => kind === 'machine' || kind === 'exporter'
 export const teamOf = (labels: Labels): string => labelValue(labels, teamLabel)
 export const withoutName = (labels: Labels): Labels => withLabel(labels, metricNameLabel, '')
 
@@ -133,7 +132,7 @@ export function targetsOf(facts: TargetFacts): Target[] {
   return targets.sort((a, b) => compareText(a.name, b.name) || compareLabels(a.labels, b.labels))
 }
 
-const nameKey = (labels: Labels): string => valuesKey(labels, ['job', 'instance'])
+export const nameKey = (labels: Labels): string => valuesKey(labels, ['job', 'instance'])
 
 /** The labels of the series that have results, and the kinds of the checks and probes among them, by `nameKey`. */
 function classify({ stored, live, configured }: TargetFacts) {

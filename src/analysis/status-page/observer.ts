@@ -12,10 +12,11 @@ import type { Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
 import { within, type Clock } from '../../core/ports/clock.ts'
+import { isScraped } from '../availability/kinds.ts'
 import { covers, outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { MaintenanceWindow, MaintenanceWindows } from '../availability/maintenance/window.ts'
 import { availabilityMetrics } from '../availability/series.ts'
-import { isScraped } from '../availability/targets.ts'
+import type { ExporterSignal } from '../availability/source.ts'
 import { keyOf, nameOf, targetOf, type CheckName } from './chosen-checks.ts'
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
@@ -24,15 +25,7 @@ import { currentMs, type PublicMaintenance, type PublicStatus } from './public-s
 import type { ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
 import type { PageSettings } from './settings.ts'
-import {
-  checkStatus,
-  outageAlerts,
-  resultsRangeMs,
-  serviceState,
-  type CheckStatus,
-  type ExporterSignal,
-  type Results,
-} from './states.ts'
+import { checkStatus, outageAlerts, resultsRangeMs, serviceState, type CheckStatus, type Results } from './states.ts'
 
 export type Sources = Readonly<{
   targets: () => TargetLookup
@@ -52,7 +45,7 @@ export type Choices = Readonly<{ settings: PageSettings; services: Services; not
 
 /** `live` is null if the target is gone. */
 type Check = Readonly<{ name: CheckName; live: LiveTarget | null }>
-type LiveTarget = KnownTarget & Readonly<{ kind: ReportedKind }>
+type LiveTarget = KnownTarget & Readonly<{ kind: ReportedKind; alertNames?: readonly string[] | undefined }>
 type CheckedService = Readonly<{ id: string; name: string; checks: readonly Check[] }>
 
 const readMsMax = 10_000
@@ -70,6 +63,8 @@ export class Observer {
   readonly #clock: Clock
   readonly #observedSinceMs: number
   #downKeys: ReadonlySet<string> = new Set()
+  /** By key, the outage alerts of the exporters that have a signal. Maintenance of any of them covers the exporter. */
+  readonly #alertNames = new Map<string, readonly string[]>()
 
   constructor(choices: Choices, sources: Sources, histories: Histories, clock: Clock) {
     this.#choices = choices
@@ -133,7 +128,9 @@ export class Observer {
   #resolve(check: ChosenCheck): Check {
     const target = targetOf(check, this.#sources.targets())
     if (target === undefined) return { name: check, live: null }
-    return { name: nameOf(target), live: { ...target, kind: this.#sources.kindOf(target) } }
+    const name = nameOf(target)
+    const alertNames = this.#alertNames.get(keyOf(name))
+    return { name, live: { ...target, kind: this.#sources.kindOf(target), alertNames } }
   }
 
   async #tryToRead(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
@@ -175,6 +172,8 @@ export class Observer {
       const ofProgram = exporterSignals
         .map(({ metric, alert }) => statusBy(metric, [alert]))
         .find(({ state, checkedMs }) => state === 'down' || (state === 'unknown' && checkedMs !== null))
+      const signalAlerts = exporterSignals.filter(({ metric }) => byMetric.has(metric)).map(({ alert }) => alert)
+      if (signalAlerts.length > 0) this.#alertNames.set(key, [...outageAlertNames[kind], ...signalAlerts])
       statuses.set(key, status.state === 'down' ? status : (ofProgram ?? status))
     }
     this.#downKeys = new Set([...statuses].filter(([, { state }]) => state === 'down').map(([key]) => key))

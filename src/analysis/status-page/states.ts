@@ -9,6 +9,7 @@ import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
+import type { ExporterSignal } from '../availability/source.ts'
 import { keyOf, nameOf, type CheckName } from './chosen-checks.ts'
 
 export type CheckState = 'up' | 'down' | 'unknown'
@@ -16,9 +17,6 @@ export type AlertState = 'pending' | 'firing'
 
 /** The samples of one series that is 1 for a success. NaN marks its end. */
 export type Results = Readonly<{ times: Float64Array; values: Float64Array }>
-
-/** A metric that is 0 while an exporter cannot reach its program, such as `pg_up`, and the built-in alert for that. */
-export type ExporterSignal = Readonly<{ metric: string; alert: string }>
 
 export type CheckFacts = Readonly<{
   target: Pick<KnownTarget, 'intervalMs' | 'timeoutMs'>

@@ -1,5 +1,7 @@
 // When the alerts of an objective for requests wait, because the check that it names explains the failures: its outage
 // alert has paged or may yet do so, or it is in maintenance. The failures stay in the windows after that has ended.
+//
+// Inhibition in the Alertmanager would be simpler. But it ends with the outage, and a silenced alert still inhibits.
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { checkLabel } from '../../../protocols/http/availability/objectives.ts'
 import type { LabelMap } from '../../../protocols/http/prometheus-responses.ts'
@@ -7,13 +9,13 @@ import { minuteMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { quote } from '../../core/model/labels.ts'
 import { teamLabel } from '../../core/model/targets/setting-labels.ts'
-import { fastBurns, slowBurn, type BurnRate } from './burn-rates.ts'
+import { checkOutageAlerts, fastBurns, slowBurn, type BurnRate } from './burn-rates.ts'
 
 /** The time by which the check and the counters may differ in noticing a change. */
 const lagMs = minuteMs
 
-/** Each query has a result while the alert of its name must not begin to fire. */
-export type CheckHolds = Readonly<{ fast: string; slow: string; forMs: number }>
+/** `fast` and `slow` have a result while that alert must not begin to fire. `reason` says why, for its summary. */
+export type CheckHolds = Readonly<{ fast: string; slow: string; forMs: number; reason: string }>
 
 /**
  * Null if the labels name no check.
@@ -25,7 +27,7 @@ export function checkHolds(labels: LabelMap, burnRate: BurnRate, requestRate: Bu
 
   // Another team's page, or a mere warning, does not wake those whom the objective would
   const check = `instance=${quote(name)}, ${teamLabel}=${quote(team)}`
-  const outage = `alertname=~"SiteDown|PortDown|PingFailed|ProbeFailed", severity="critical", ${check}`
+  const outage = `alertname=~"${checkOutageAlerts}", severity="critical", ${check}`
   const within = (selector: string, windowMs: number): string =>
     `count_over_time(${selector}[${printDuration(windowMs + lagMs)}])`
   const hasFired = (windowMs: number): string => within(`ALERTS{${outage}, alertstate="firing"}`, windowMs)
@@ -46,9 +48,12 @@ export function checkHolds(labels: LabelMap, burnRate: BurnRate, requestRate: Bu
 
   // Requests that go on failing while the check is well again are news
   const isOver = `(${hasFired(longest.shortMs)} or ${wasMaintained(longest.shortMs)})\nunless on () ${isFailing}`
+  // An alert that is muted only by chance, as by a silence of its name, pages nobody in place of the objective's
+  const unlessMuted = (hold: string): string => `(${hold})\nunless on () ${checkMetrics.muted}{${check}}`
   return {
-    fast: `${isExplainedWithin(shortest.shortMs, longest.rate)}\nor ${isOver}`,
-    slow: isExplainedWithin(slowBurn.shortMs, slowBurn.rate),
+    fast: unlessMuted(`${isExplainedWithin(shortest.shortMs, longest.rate)}\nor ${isOver}`),
+    slow: unlessMuted(isExplainedWithin(slowBurn.shortMs, slowBurn.rate)),
+    reason: `an outage or maintenance of the check {{ ${quote(name)} }}`,
     forMs: lagMs,
   }
 }

@@ -11,6 +11,7 @@ const gauge = (name: string, help: string, value: number): string =>
 
 /** An objective for requests may name any check, so this does not depend on the check's own. */
 export const maintenanceMetricText = gauge(checkMetrics.maintenance, 'A maintenance window covers the check.', 1)
+export const mutedMetricText = gauge(checkMetrics.muted, 'The check fails, and a broad silence mutes its alert.', 1)
 
 /**
  * In Prometheus' text format; '' without a valid objective. A failure carries its own weight in seconds, so that a sum

@@ -7,7 +7,7 @@ import { labelValue } from '../../core/model/labels.ts'
 import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import type { HttpResponse } from '../../core/ports/http.ts'
 import { kindOfAddress } from '../checks/definition.ts'
-import { maintenanceMetricText, printObjectiveMetrics } from '../checks/objective-metrics.ts'
+import { maintenanceMetricText, mutedMetricText, printObjectiveMetrics } from '../checks/objective-metrics.ts'
 import { notRun, printCheckMetrics, type CheckResult } from '../checks/result.ts'
 import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import type { Target } from './target.ts'
@@ -37,15 +37,17 @@ export async function runTargetCheck(
 export function responseOfCheck(
   target: Target,
   result: CheckResult,
-  { isInMaintenance }: ScrapeDependencies,
+  { isInMaintenance, isOutageMutedBroadly }: ScrapeDependencies,
 ): HttpResponse {
   const { url, labels, allLabels, intervalMs } = target
   const kind = kindOfAddress(url)
   const isMaintained = kind !== null && isInMaintenance?.(kind, labels) === true
   const isDowntime = result.state === 'down' && kind !== null && !isMaintained
+  const isMuted = isDowntime && isOutageMutedBroadly?.(kind, labels) === true
   const body = utf8Bytes(
     printCheckMetrics(kind, result) +
       (isMaintained ? maintenanceMetricText : '') +
+      (isMuted ? mutedMetricText : '') +
       printObjectiveMetrics(labelValue(allLabels, settingLabels.objective), isDowntime ? intervalMs : 0),
   )
   return { status: 200, headers, body, wireBytes: body.length }

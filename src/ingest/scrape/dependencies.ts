@@ -38,6 +38,8 @@ export type ScrapeDependencies = Readonly<{
   runCheck?: RunCheck | undefined
   /** Whether a failure of this check is maintenance now, and so spends no error budget. Default: it never is. */
   isInMaintenance?: ((kind: Check['kind'], labels: Labels) => boolean) | undefined
+  /** Whether only silences that were not made for this check mute the alert for its outage. Default: none does. */
+  isOutageMutedBroadly?: ((kind: Check['kind'], labels: Labels) => boolean) | undefined
   /** Names the cause of a failed request, as a check would. Default: `connection failed`. */
   causeOfRequest?: ((thrown: unknown) => string) | undefined
   /** Whether all targets get the series of detail-series.ts. Default: only those with a label `__promhive_…`. */

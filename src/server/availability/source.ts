@@ -3,7 +3,7 @@ import { parseObjectivePercent } from '../../../protocols/http/availability/obje
 import type { Caller } from '../../analysis/availability/service.ts'
 import { narrowingAdvice } from '../../analysis/availability/selection.ts'
 import type { ConfiguredTarget, ReportSource } from '../../analysis/availability/source.ts'
-import { kindOfCheck } from '../../analysis/availability/targets.ts'
+import { kindOfCheck } from '../../analysis/availability/kinds.ts'
 import { sitesJob } from '../../config/init-layout.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { sliceMs } from '../../core/base/slices.ts'
@@ -21,6 +21,8 @@ import { runsOfSeries } from '../../storage/shards/shared/series-runs.ts'
 import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
 import { noLimit } from '../../web/api/prometheus/parameters.ts'
 import type { ReadDependencies } from '../prometheus/read-backend.ts'
+import { isInHive } from '../prometheus/settings.ts'
+import { exporterSignals } from './exporter-signals.ts'
 
 export type SourceDependencies = ReadDependencies &
   Readonly<{ knownTargets: () => TargetLookup; scopeLabel: () => string }>
@@ -52,6 +54,8 @@ export function openSource(deps: SourceDependencies, backends: SourceBackends, c
 
   return {
     configured: configuredTargets(deps.knownTargets()).filter(({ labels }) => scope?.includes(labels) ?? true),
+    exporterSignals: exporterSignals(),
+    isHive: isInHive(settings.flags),
     replicaLabels: settings.flags['query.replica-label'],
     tenantLabel: deps.scopeLabel(),
     series: (matchers, range, limit) =>

@@ -75,8 +75,9 @@ import type { QueryFunction } from '../../alerting/rules/querying.ts'
 import { tenantsOf } from '../../core/model/scope.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 import { batchCostMax } from '../../storage/query/rule-vectors.ts'
-import { covers } from '../../analysis/availability/maintenance/coverage.ts'
+import { covers, outageAlerts } from '../../analysis/availability/maintenance/coverage.ts'
 import type { MaintenanceWindows } from '../../analysis/availability/maintenance/window.ts'
+import { kindOfCheck } from '../../analysis/availability/kinds.ts'
 import { deadRule } from '../../alerting/blind-spots/dead-rules.ts'
 import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { TargetPorts } from '../../core/ports/outside.ts'
@@ -383,7 +384,12 @@ export function createScrapes(
           : runCheck(check, { prober, programs, clock, readSecretFile: secretReaderFor(check) }, checkSettings)),
     isInMaintenance(kind, labels) {
       const windows = ports.maintenance?.list(clock.nowMs(), clock.nowMs() + 1) ?? []
-      return windows.some((window) => covers(window, { kind: kind === 'http' ? 'site' : kind, labels }))
+      return windows.some((window) => covers(window, { kind: kindOfCheck(kind), labels }))
+    },
+    isOutageMutedBroadly(kind, labels) {
+      const { externalLabels } = loaded().config.global
+      const alerts = outageAlerts({ externalLabels, outageRules: [] }, { kind: kindOfCheck(kind), labels })
+      return alerts.some((alert) => ports.ownAlertmanager?.isMutedBroadly(alert))
     },
     causeOfRequest,
     areDetailsWanted: () => readsScrapeDetails(loaded()),

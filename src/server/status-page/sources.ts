@@ -1,14 +1,13 @@
 // Adapts the server's targets, rules and samples to what the status page reads.
 import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
-import { kindOfCheck } from '../../analysis/availability/targets.ts'
+import { kindOfCheck } from '../../analysis/availability/kinds.ts'
 import type { Sources } from '../../analysis/status-page/observer.ts'
-import { services } from '../../config/built-in-rules/service-files.ts'
-import { downAlertOf } from '../../config/built-in-rules/services.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { isProbeUrl } from '../../core/model/net/url.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { checkLabel, kindOfAddress } from '../../ingest/checks/definition.ts'
+import { exporterSignals } from '../availability/exporter-signals.ts'
 import type { StatusPageDependencies } from './dependencies.ts'
 
 /** Far more than the page's checks have in some minutes, at an interval of a second. */
@@ -24,9 +23,7 @@ export function sourcesOf({ roles, backend: { rules, series }, maintenance }: St
   return {
     targets: () => roles().targets,
     kindOf,
-    exporterSignals: services().flatMap((service) =>
-      service.up === undefined ? [] : { metric: service.up, alert: downAlertOf(service) },
-    ),
+    exporterSignals: exporterSignals(),
     ruleGroups: () => rules.groups(),
     samples(matchers, startMs, endMs) {
       const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true, partialResponse: true }

@@ -12,16 +12,20 @@ import { count, flag, object } from '../../core/base/shape.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelsFromObject, metricNameLabel } from '../../core/model/labels.ts'
+import type { Matcher } from '../../core/model/matcher.ts'
 import { ruleFinder } from '../../core/model/retention-rules.ts'
 import { withExtension, type RetentionExtension } from '../../core/model/retention/extension.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import type { KeptAvailabilityBackend } from '../../web/api/prometheus/availability/retention-routes.ts'
+import { exporterSignals } from '../availability/exporter-signals.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { StorageSettings } from './storage-options.ts'
 
-export const availabilityExtension: RetentionExtension = {
-  matchers: [matcherOfValues(metricNameLabel, [...availabilityMetricNames, ...keptObjectiveMetricNames])],
-  timeMs: availabilityKeptDays * dayMs,
+const keptMs = availabilityKeptDays * dayMs
+
+function keptSeries(): Matcher {
+  const signalNames = exporterSignals().map(({ metric }) => metric)
+  return matcherOfValues(metricNameLabel, [...availabilityMetricNames, ...keptObjectiveMetricNames, ...signalNames])
 }
 
 type Switch = Readonly<{ isOn: boolean; version: number }>
@@ -72,7 +76,7 @@ export class AvailabilityRetention implements KeptAvailabilityBackend, KeptHisto
 
   /** Undefined if it is off, and with a bucket, which keeps all series. */
   get extension(): RetentionExtension | undefined {
-    return this.#isOn && !this.#settings.hasHistory ? availabilityExtension : undefined
+    return this.#isOn && !this.#settings.hasHistory ? { matchers: [keptSeries()], timeMs: keptMs } : undefined
   }
 
   /** To be called before the storage's first retention. */
@@ -119,11 +123,11 @@ export class AvailabilityRetention implements KeptAvailabilityBackend, KeptHisto
     const timeMs = smallest(timesMs)
 
     const limits: string[] = []
-    if (isOn && timeMs < availabilityExtension.timeMs)
+    if (isOn && timeMs < keptMs)
       limits.push(
         `A rule in ${retentionRules?.file} keeps them for only ${printDuration(timeMs)}. To keep them, put this rule ` +
-          `first: { match: '{__name__=~"${availabilityExtension.matchers[0]!.value}"}', time: ` +
-          `${printDuration(Math.min(blocks.retentionMs || Infinity, availabilityExtension.timeMs))} }`,
+          `first: { match: '{__name__=~"${keptSeries().value}"}', time: ` +
+          `${printDuration(Math.min(blocks.retentionMs || Infinity, keptMs))} }`,
       )
     if (blocks.retentionBytes > 0 || blocks.retentionPercentage > 0)
       limits.push('If the size limit is reached, it removes the oldest samples, also these.')
@@ -132,12 +136,12 @@ export class AvailabilityRetention implements KeptAvailabilityBackend, KeptHisto
 
   command(): string | null {
     const { timeMs } = this.status()
-    return timeMs === null || timeMs >= availabilityExtension.timeMs ? null : 'promhive keep-availability'
+    return timeMs === null || timeMs >= keptMs ? null : 'promhive keep-availability'
   }
 
   #bucketLimits(): string[] {
     const rawMs = this.#settings.flags['retention.resolution-raw']
-    const isShort = rawMs > 0 && rawMs < availabilityExtension.timeMs
+    const isShort = rawMs > 0 && rawMs < keptMs
     return isShort ? [`The bucket keeps samples for ${printDuration(rawMs)}: raise --retention.resolution-raw.`] : []
   }
 

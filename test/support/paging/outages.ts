@@ -50,11 +50,13 @@ export function watch(targets: Record<string, Target>, options: Options) {
       targets: [`${name}:80`],
       labels: { instance: name, ...labels },
     }))
+    // A static target cannot have the address of a check
+    const relabel_configs = [{ source_labels: ['__check_address__'], regex: '(.+)', target_label: '__address__' }]
     const main = {
       global: { scrape_interval: '15s', scrape_timeout: '2s', evaluation_interval: '15s' },
       rule_files: ['/rules.yml'],
       built_in_rules: { services: options.services },
-      scrape_configs: [{ job_name: 'node', static_configs }],
+      scrape_configs: [{ job_name: 'node', static_configs, relabel_configs }],
     }
     const files = { '/prometheus.yml': JSON.stringify(main), '/rules.yml': JSON.stringify(parse(ruleText)) }
     const configuration = configurationOf(files, [...flags, ...(isHive ? ['--cluster.nats=nats://simulated'] : [])])

@@ -61,10 +61,12 @@ describe('an objective in a rule file', () => {
       'promhive_objective_ratio',
       'promhive_objective_total_rate',
       'promhive_objective_failed_rate',
+      'promhive_objective_total_remainder',
+      'promhive_objective_failed_remainder',
       'ErrorBudgetBurnsFast',
       'ErrorBudgetBurnsSlowly',
     ])
-    expect(printed.groups[0].rules[3].labels).toEqual(['objective', 'checkout', 'severity', 'critical', 'team', 'shop'])
+    expect(printed.groups[0].rules[5].labels).toEqual(['objective', 'checkout', 'severity', 'critical', 'team', 'shop'])
   })
 
   it.each([
@@ -87,8 +89,8 @@ describe('an objective in a rule file', () => {
   it('records its figures without the alerts that are turned off', () => {
     const objective = { ...checkout, disabled: ['ErrorBudgetBurnsSlowly'], labels: { check: 'a "quoted" name' } }
     const { groups } = parseRuleFile(fileWith(objective), 'shop.yml', checks)
-    expect(groups[0].rules.map(({ kind }) => kind)).toEqual(['record', 'record', 'record', 'alert'])
-    expect(groups[0].rules[3].name).toBe('ErrorBudgetBurnsFast')
+    expect(groups[0].rules.map(({ kind }) => kind)).toEqual([...Array(5).fill('record'), 'alert'])
+    expect(groups[0].rules[5].name).toBe('ErrorBudgetBurnsFast')
     expect(parseRuleFile(groupsText(groups), 'printed.yml', checks).problems).toEqual([])
   })
 

@@ -1,11 +1,16 @@
 // Which messages an objective for requests sends if it names the check of its service.
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { parse } from 'yaml'
+import { channels } from '../../../protocols/bus/control.ts'
+import { listRequestObjectives } from '../../../src/analysis/availability/request-objectives.ts'
 import { ruleFileText } from '../../../src/config/built-in-rules/rule-file.ts'
 import { builtInRules } from '../../../src/config/built-in-rules/table.ts'
+import { Cancel } from '../../../src/core/base/cancel.ts'
+import { labelValue } from '../../../src/core/model/labels.ts'
 import { formerNamesLabel } from '../../../src/core/model/targets/setting-labels.ts'
 import { maintenanceMetricText } from '../../../src/ingest/checks/objective-metrics.ts'
 import { printCheckMetrics } from '../../../src/ingest/checks/result.ts'
+import { idlePorts } from '../../../src/simulation/idle-ports.ts'
 import { isLong } from '../../support/long-tests.ts'
 import { watch, type Target } from '../../support/paging/outages.ts'
 
@@ -76,6 +81,44 @@ it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])('an outage pa
   }
 })
 
+it.for([
+  [{ alertname: 'PortDown' }, [fast]],
+  [{ job: 'node' }, [fast]],
+  [{ alertname: 'PortDown', instance: 'db' }, []],
+  [{ machine: 'db-1' }, []],
+] as const)('pages in place of a check that has the silence %o: %o', async ([silenced, pages]) => {
+  const failure = { cause: 'connection refused', detail: '' }
+  const connect = vi.spyOn(idlePorts.prober, 'connect')
+  connect.mockResolvedValue({ failure, phasesMs: {}, ip: '', handshakes: [] } as never)
+  onTestFinished(() => connect.mockRestore())
+
+  const check = { __check_address__: 'tcp://db:5432', __promhive_check__: 'true', team: 'shop', machine: 'db-1' }
+  const targets = { db: { respond: () => 500, labels: check }, shop: targetOf({ history: outage, pages: [] }) }
+  const labels = { check: 'db', instance: 'shop', team: 'shop' }
+  const objectives = [{ name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total', labels }]
+  const all = builtInRules({ downAfterMs: 60_000, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
+  const { groups } = parse(ruleFileText(all.filter(({ name }) => name === 'PortDown')))
+  const server = watch(targets, { rules: [] })
+  server.install(JSON.stringify({ groups: [...groups, { name: 'shop', objectives }] }))
+  await server.begin(20)
+
+  const { world } = server
+  const matcherSets = [Object.entries(silenced).map(([name, value]) => ({ name, kind: '=', value }) as const)]
+  const times = { startsAtMs: null, endsAtMs: world.clock.nowMs() + 3_600_000 }
+  const silence = { id: '', createdBy: 'ann', comment: 'known', annotations: {}, matcherSets, ...times }
+  await world.run(world.server('a')!.alertmanager!.alertmanager.silences.set(silence))
+  await server.pass(4 * 60)
+
+  expect(server.messages.db).toEqual([])
+  expect(server.messages.shop.map(({ labels }) => labels.alertname)).toEqual(pages)
+  const running = await world.run(world.server('a')!.roles.control.request(channels.ruleGroups, null))
+  const rules = running.flat().flatMap((group) => group.rules)
+  const alertOf = (name: string) => rules.find((rule) => rule.name === name).alerts[0]
+  expect(alertOf('PortDown').state).toBe('firing')
+  const isHeld = labelValue(alertOf(fast).annotations, 'summary').endsWith('maintenance of the check db')
+  expect(isHeld).toBe(pages.length === 0)
+})
+
 it('pages although its label `instance` is the former name of a target', async () => {
   const targets = { old: targetOf({ history: '...rr', pages: [] }) }
   const objective = { name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total' }
@@ -89,4 +132,25 @@ it('pages although its label `instance` is the former name of a target', async (
   server.install(rules)
   await server.pass(6 * 60)
   expect(server.messages.old.map(({ labels }) => labels.alertname)).toEqual([fast])
+})
+
+it.for([
+  ['rrr........', 11],
+  ['.......rrrr', 11],
+  ['..rr.......', 4.5],
+] as const)('counts the newest requests like the others: %s after %d minutes', async ([history, minutes]) => {
+  const objective = { name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total' }
+  const server = watch({ shop: targetOf({ history, pages: [] }) }, { rules: [] })
+  server.install(JSON.stringify({ groups: [{ name: 'shop', labels: { instance: 'shop' }, objectives: [objective] }] }))
+  await server.begin(30)
+  await server.pass(minutes * 60)
+
+  const { world } = server
+  const nowMs = Math.floor(world.clock.nowMs())
+  const query = (expr: string) => world.server('a')!.roles.queries.ruleQuery(expr, nowMs, new Cancel())
+  const period = { startMs: nowMs - 3_600_000, endMs: nowMs, timezone: 'UTC' }
+  const [listed] = await world.run(listRequestObjectives(period, { running: [], query, tenantLabel: '', nowMs }))
+  const { values } = await world.run(query('100 - 100 * failures_total / requests_total'))
+  // The rules may be one scrape behind the counters
+  expect(Math.abs(listed.successPercent! - values[0])).toBeLessThan(100 / (minutes * 4))
 })

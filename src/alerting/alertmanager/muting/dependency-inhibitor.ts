@@ -5,13 +5,12 @@
 import { hourMs, minuteMs } from '../../../core/base/time/units.ts'
 import { incidentKey, parentWaitMsMax, severityRank, type Parent } from '../../../core/model/alerts/outage.ts'
 import { labelValue, type Labels } from '../../../core/model/labels.ts'
-import type { Matcher } from '../../../core/model/matcher.ts'
-import { machineLabel } from '../../../core/model/targets/setting-labels.ts'
 import { incidentStartMs, isResolved, type Alert } from '../alerts/alert.ts'
 import type { Route } from '../routing/route.ts'
 import type { Silence, Silences } from '../shared-state.ts'
 import { silencesOf } from './acknowledgements.ts'
 import type { Inhibition, Inhibitor, InhibitRuleOptions } from './inhibition.ts'
+import { namesTarget } from './silence-scope.ts'
 
 export type ParentChecks = Readonly<{
   /** The inhibit rules of the configuration. */
@@ -138,10 +137,4 @@ function isAtLeastAsSevere(parent: Labels, dependent: Labels): boolean {
   if (labelValue(parent, 'severity') === labelValue(dependent, 'severity')) return true
   // Other severities have no known order
   return severityRank(dependent) >= 0 && severityRank(parent) > severityRank(dependent)
-}
-
-function namesTarget({ matcherSets }: Silence): boolean {
-  const selectsByName = ({ name, kind, value }: Matcher): boolean =>
-    (name === machineLabel || name === 'instance') && (kind === '=' || kind === '=~') && value !== ''
-  return matcherSets.every((matchers) => matchers.some(selectsByName))
 }

@@ -9,6 +9,7 @@ import type { ReportedKind } from '../../../../protocols/http/availability/repor
 import { labelValue, mergeLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../core/model/matching.ts'
+import { isScraped } from '../kinds.ts'
 import type { MaintenanceWindow } from './window.ts'
 
 export type CoverableTarget = Readonly<{
@@ -17,6 +18,8 @@ export type CoverableTarget = Readonly<{
   labels: Labels
   /** Its newest labels, if they differ. Users name it by these when they mark a past outage. */
   newestLabels?: Labels
+  /** The built-in alerts for the downtime in question. Default: those of its kind. */
+  alertNames?: readonly string[] | undefined
 }>
 
 /** The built-in alerts for an outage of each kind. */
@@ -41,10 +44,13 @@ export function covers(window: MaintenanceWindow, target: CoverableTarget): bool
 }
 
 /** The labels of the alerts that may say that the target is down. */
-function outageAlerts({ externalLabels, outageRules }: MaintenanceWindow, { kind, labels }: CoverableTarget): Labels[] {
-  const metric = kind === 'machine' || kind === 'exporter' ? 'up' : 'probe_success'
+export function outageAlerts(
+  { externalLabels, outageRules }: Pick<MaintenanceWindow, 'externalLabels' | 'outageRules'>,
+  { kind, labels, alertNames = outageAlertNames[kind] }: CoverableTarget,
+): Labels[] {
+  const metric = isScraped(kind) ? 'up' : 'probe_success'
   const ruleLabels = [
-    ...outageAlertNames[kind].map((name) => ['alertname', name, 'severity', 'critical']),
+    ...alertNames.map((name) => ['alertname', name, 'severity', 'critical']),
     ...outageRules.filter((rule) => rule.metric === metric).map((rule) => rule.labels),
   ]
   const withExternal = mergeLabels(externalLabels, labels)

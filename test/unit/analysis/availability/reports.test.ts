@@ -43,7 +43,12 @@ function configured(labels, more = {}) {
   }
 }
 
-function reportsOf(stored: ReturnType<typeof series>[], targets: object[] = [], more: Partial<ReportSource> = {}) {
+function reportsOf(
+  stored: ReturnType<typeof series>[],
+  targets: object[] = [],
+  more: Partial<ReportSource> = {},
+  windows: object[] = [],
+) {
   const select = (selector, { startMs, endMs }) => {
     const matchers = compileMatchers(selector)
     return stored
@@ -54,6 +59,8 @@ function reportsOf(stored: ReturnType<typeof series>[], targets: object[] = [], 
   const selectAll = (selectors, range) => selectors.flatMap((selector) => select(selector, range))
   const source = {
     configured: targets,
+    exporterSignals: [{ metric: 'nginx_up', alert: 'NginxDown' }],
+    isHive: false,
     replicaLabels: ['replica'],
     tenantLabel: '',
     series: async (selectors, range) => selectAll(selectors, range).map(({ labels }) => labels),
@@ -77,7 +84,7 @@ function reportsOf(stored: ReturnType<typeof series>[], targets: object[] = [], 
   return new AvailabilityReports({
     nowMs: () => at(now),
     openSource: () => source,
-    maintenance: noMaintenance,
+    maintenance: { ...noMaintenance, list: () => windows as never },
     keptHistory,
   })
 }
@@ -123,8 +130,8 @@ it('does not give the history of a name to the target that takes it', async () =
     configured({ instance: 'a' }),
     configured({ instance: 'b' }, { former: { a: 100 } }),
   ])
-  expect(await check(reports)).toEqual(['a: 0/499', 'b: 600/0'])
-  expect(await check(reports, { targets: ['a'] })).toEqual(['a: 0/499'])
+  expect(await check(reports)).toEqual(['a: 0/500', 'b: 600/0'])
+  expect(await check(reports, { targets: ['a'] })).toEqual(['a: 0/500'])
 })
 
 it('does not let the target that takes a name divide the outage of the renamed one', async () => {
@@ -137,7 +144,39 @@ it('does not let the target that takes a name divide the outage of the renamed o
     configured({ instance: 'a' }),
     configured({ instance: 'b' }, { former: { a: 100.5 } }),
   ])
-  expect(await check(reports, { targets: ['b'] })).toEqual(['b: 580/20'])
+  expect(await check(reports)).toEqual(['a: 499/0', 'b: 580/20'])
+})
+
+it('divides an old name between two targets at the staleness marker', async () => {
+  // The rename takes effect after one more check, and another target takes the name 15 s later
+  const [old, taken] = [probe({ instance: 'a' }, 0, 101, downIn(100, now)), probe({ instance: 'a' }, 100.5, 200.5)]
+  const samples = [...old.samples.with(-1, [at(100.25), NaN]), ...taken.samples]
+  const intervals = series('promhive_target_interval_seconds', { instance: 'a' }, 0, 202, () => 60)
+  const stored = [{ ...old, samples }, intervals, probe({ instance: 'b' }, 101)]
+  const targets = [configured({ instance: 'a' }), configured({ instance: 'b' }, { former: { a: 99.75 } })]
+  expect(await check(reportsOf(stored, targets))).toEqual(['a: 100/0', 'b: 599/1'])
+})
+
+it('keeps apart targets that one server has checked side by side, however briefly', async () => {
+  for (const label of ['site', 'team']) {
+    const stored = [probe({ instance: 'a', [label]: '1' }, 0, 101), probe({ instance: 'a', [label]: '2' }, 99.5, 600.5)]
+    expect(await check(reportsOf(stored)), label).toHaveLength(2)
+    expect(await check(reportsOf(stored, [], { isHive: true })), label).toHaveLength(1)
+  }
+})
+
+it('counts an exporter as down while it cannot reach its service', async () => {
+  const web = { instance: 'web:9113' }
+  const stored = [
+    series('up', web, 0, now, downIn(100, 110)),
+    series('nginx_up', { ...web, own: 'label' }, 0, 100, downIn(10, 40)),
+    series('up', { instance: 'other:9113' }, 0, now),
+  ]
+  expect(await check(reportsOf(stored))).toEqual(['other:9113: 600/0', 'web:9113: 560/40'])
+
+  const matcherSets = [[{ name: 'alertname', kind: '=', value: 'NginxDown' }]]
+  const window = { id: '1', matcherSets, startMs: at(20), endMs: at(now), externalLabels: [], outageRules: [] }
+  expect(await check(reportsOf(stored, [], {}, [window]))).toEqual(['other:9113: 600/0', 'web:9113: 560/20'])
 })
 
 it('follows a change of the team, but keeps apart what two teams have at once', async () => {
