@@ -36,14 +36,15 @@ const markerNode = 2 ** 20 + 1
 /** A publisher id names the writer of a record: a node number times `publisherEpochs`, plus an epoch, here 0. */
 const markerPublisher = markerNode * publisherEpochs
 const firstOffsetOfNewLog = 1
+const yieldMsMax = 15_000
 
 export class ShardSplitter {
   readonly #deps: ShardSplitterDependencies
   /**
-   * The current and the wanted number of shards, and the table revision in which this node first saw that pair (see
-   * `#isAnnounced`).
+   * The current and the wanted number of shards, and when and in which table revision this node first saw that pair
+   * (see `#isAnnounced`).
    */
-  #requestedSplit = { shards: 0, wanted: 0, revision: 0 }
+  #requestedSplit = { shards: 0, wanted: 0, revision: 0, sinceMs: 0 }
   /** Why NATS refused this node's last attempt to create a stream or append a marker; null if it did not. */
   #lastFailure: string | null = null
   #timer: Timer | null = null
@@ -108,11 +109,24 @@ export class ShardSplitter {
   }
 
   #noteRequestedSplit(): void {
-    const { table } = this.#deps.membership
+    const { membership, clock } = this.#deps
+    const { table } = membership
     const shards = table.rows.length
     const wanted = wantedShards(table)
     if (shards !== this.#requestedSplit.shards || wanted !== this.#requestedSplit.wanted)
-      this.#requestedSplit = { shards, wanted, revision: table.revision }
+      this.#requestedSplit = { shards, wanted, revision: table.revision, sinceMs: clock.monotonicMs() }
+  }
+
+  /**
+   * Whether the next split waits for replicas to apply the writes that the last one has held up. That wait is limited,
+   * because a hive that is always behind may need the split to catch up.
+   */
+  #yieldsToWrites(): boolean {
+    const { membership, clock } = this.#deps
+    const areWritesBehind = currentNodes(membership.table).some(
+      ({ number }) => membership.unappliedOf(number).length > 0,
+    )
+    return areWritesBehind && clock.monotonicMs() - this.#requestedSplit.sinceMs < yieldMsMax
   }
 
   /** Whether this node's replica has read its whole log, and still has not split to this modulus. */
@@ -136,7 +150,9 @@ export class ShardSplitter {
   }
 
   #mayBeginSplit(shard: ShardId): boolean {
-    return this.#isAnnounced() && this.#waitReason(shard) === null && this.#isWorkingLeader(shard)
+    return (
+      this.#isAnnounced() && !this.#yieldsToWrites() && this.#waitReason(shard) === null && this.#isWorkingLeader(shard)
+    )
   }
 
   async #poll(): Promise<void> {

@@ -31,7 +31,7 @@ import { appenderSequenceOf, logSequenceOf, numberedBefore, spooledCopyOf } from
 import type { LogStatus } from './log-status.ts'
 import { RecentRecords, type SentRecord } from './recent-records.ts'
 import { RepeatedAnnouncements } from './repeated-announcements.ts'
-import { UnackedRecords } from './unacked-records.ts'
+import { UnackedRecords, type UnackedRecord } from './unacked-records.ts'
 import { spoolAfterMs, unackedMs } from '../../../actors/membership/timers.ts'
 import type { InvariantMonitor } from '../../../actors/membership/invariant-monitor.ts'
 
@@ -94,6 +94,8 @@ export class ShardWriter {
   /** The appender's sequence of the last record that was sent for an earlier run of this node; null if none was. */
   #lastSequenceOfEarlierRun: number | null = null
   #isAckCheckScheduled = false
+  /** Resolves when all calls of `spoolUnacked` have ended. */
+  #spooling = Promise.resolve()
 
   constructor(shard: ShardId, deps: ShardWriterDependencies) {
     this.#shard = shard
@@ -276,12 +278,15 @@ export class ShardWriter {
 
   /**
    * Spools the records that NATS has accepted but may lose. They must precede later spooled records, which may use
-   * their series.
+   * their series. Resolves when the records of earlier calls are on the disk too.
    */
-  async spoolUnacked(): Promise<void> {
+  spoolUnacked(): Promise<void> {
     const records = this.#unacked.beginSpooling()
-    if (records.length === 0) return
+    if (records.length > 0) this.#spooling = Promise.all([this.#spooling, this.#spool(records)]).then(() => {})
+    return this.#spooling
+  }
 
+  async #spool(records: readonly UnackedRecord[]): Promise<void> {
     const offsets = records.map(({ state }) => (state.kind === 'lost' ? notInLog : state.offset))
     const outcomes = await Promise.all(records.map(({ record }, i) => this.#spoolWithSeries(record, offsets[i]!)))
     const spooled = records.filter((_, i) => outcomes[i]!.kind === 'ok')

@@ -243,9 +243,13 @@ export class MemberStorage implements HivePart {
   /** Called before appends to an unresponsive shard succeed without an ack. */
   async beforeUnacked(shard: ShardId): Promise<void> {
     // Records that are appended after a split reach only the parent. This node must send them to the child too, even
-    // after a crash, so they go to its disk.
-    const isAboutToSplit = nextToSplit(this.#deps.membership.table) === shard
-    if (isAboutToSplit) await this.#hiveLog.writer(shard).spoolUnacked()
+    // after a crash, so they go to its disk. Those of other shards do too, because their appends now end before
+    // `unackedMs` has passed.
+    if (this.isSplitting()) await this.#hiveLog.writer(shard).spoolUnacked()
+  }
+
+  isSplitting(): boolean {
+    return nextToSplit(this.#deps.membership.table) !== null
   }
 
   noteReceivedWrite(): void {

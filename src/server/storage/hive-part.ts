@@ -57,10 +57,12 @@ export interface HivePart extends RetentionInHive {
   /** Why received samples should be sent again later; null if the hive keeps up with them. */
   whyOverloaded(): string | null
   /**
-   * Called before appends to an unresponsive shard succeed without an ack. If the shard is about to split, this spools
-   * their records, that is, keeps them on this node's disk, because they may have to be sent to the new shard too.
+   * Called before appends to an unresponsive shard succeed without an ack. While shards split, this spools their
+   * records, that is, keeps them on this node's disk, because they may have to be sent to a new shard too.
    */
   beforeUnacked(shard: ShardId): Promise<void>
+  /** Whether the hive has fewer shards than it is meant to have. */
+  isSplitting(): boolean
   /** Called for each append of remote write or OTLP. */
   noteReceivedWrite(): void
   /** Why scrapes, or other writes, are refused at present; null if they are accepted. */

@@ -175,8 +175,11 @@ const lingerMs = 500
 const appliedWaitMs = 5_000
 /** In a hive, a record is more expensive, and each node writes fewer samples to a shard, so batches wait longer. */
 const hiveLingerMs = 2_000
-/** In a hive, another node sends the acknowledgement, which may get lost. */
-const hiveAppliedWaitMs = 5_000
+/**
+ * A split holds up the acks of all shards in its worker for seconds, and a write has samples for most shards. So writes
+ * wait only briefly then, and are kept on this node's disk instead.
+ */
+const splittingAppliedWaitMs = 600
 /** How long a durable record counts as outstanding if no replica acks it. */
 const hiveForgetMs = 10_000
 /** Appends are rejected while more than this waits for the shards. */
@@ -563,7 +566,7 @@ function newAppender(
     publisher,
     lingerMs: hive === undefined ? lingerMs : hiveLingerMs,
     sharesRecords: hive !== undefined,
-    appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
+    appliedWaitMs: () => (hive?.isSplitting() === true ? splittingAppliedWaitMs : appliedWaitMs),
     outstandingBytesMax,
     receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),
     refusal: (isScrape) => hive?.refusal(isScrape) ?? whyNoRoom(),

@@ -26,7 +26,7 @@ export function scriptedAppender(options: Partial<AppenderOptions> = {}) {
     shards: 1,
     publisher: 1,
     lingerMs: 100,
-    appliedWaitMs: 2_000,
+    appliedWaitMs: () => 2_000,
     outstandingBytesMax: 1 << 30,
     receivedBytesMax: 0,
   }

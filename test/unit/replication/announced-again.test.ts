@@ -37,7 +37,7 @@ it('series that a new replica does not know are announced again', async () => {
     shards: 1,
     publisher: 1,
     lingerMs: 1,
-    appliedWaitMs: 1_000,
+    appliedWaitMs: () => 1_000,
     outstandingBytesMax: 1 << 20,
     resendsFrom: () => Infinity,
     announceAgain: (shard) => log.writer(shard).announceAgain(),

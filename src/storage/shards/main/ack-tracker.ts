@@ -52,7 +52,7 @@ interface ShardAcks {
 
 type AckOptions = Pick<
   AppenderOptions,
-  'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain' | 'onOverdue'
+  'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain' | 'beforeUnacked' | 'onOverdue'
 >
 
 /**
@@ -252,34 +252,41 @@ export class AckTracker {
     }
   }
 
-  /** Periodically stops appends from waiting for acks that are overdue, and marks their shards as unresponsive. */
+  /** Periodically looks for acks that are overdue. */
   #sweepLater(): void {
+    const { clock, appliedWaitMs, forgetMs = Infinity } = this.#options
     this.#isSweepScheduled = true
-    this.#options.clock.after(this.#options.appliedWaitMs / sweepsPerWait, () => {
+    clock.after(appliedWaitMs() / sweepsPerWait, () => {
       this.#isSweepScheduled = false
-      const nowMs = this.#options.clock.monotonicMs()
-      const overdueUntilMs = nowMs - this.#options.appliedWaitMs
-      const { forgetMs = Infinity } = this.#options
+      const overdueUntilMs = clock.monotonicMs() - appliedWaitMs()
 
       let needsNextSweep = false
       for (const acks of this.#shards) {
-        for (const [offset, waiter] of acks.waiting) {
-          if (waiter.sinceMs > overdueUntilMs) {
-            needsNextSweep = true
-            break
-          }
-          // An overdue record stays in `waiting`, so a later sweep must forget it
-          if (forgetMs < Infinity) needsNextSweep = true
-          if (nowMs - waiter.sinceMs > forgetMs) {
-            acks.waiting.delete(offset)
-            this.bytes -= waiter.size
-          }
-          acks.isUnresponsive = true
-          this.#stopWaiting(acks, offset, waiter)
-        }
+        const overdue = [...acks.waiting].filter(([, { sinceMs }]) => sinceMs <= overdueUntilMs)
+        if (overdue.length > 0) void this.#giveUpAcks(acks, overdue)
+        // An overdue record stays in `waiting`, so a later sweep must forget it
+        const settledCount = forgetMs < Infinity ? 0 : overdue.length
+        if (acks.waiting.size > settledCount) needsNextSweep = true
       }
       if (needsNextSweep) this.#sweepLater()
     })
+  }
+
+  /** Marks a shard as unresponsive, and stops the appends of these records from waiting for their acks. */
+  async #giveUpAcks(acks: ShardAcks, overdue: readonly (readonly [number, RecordWaiter])[]): Promise<void> {
+    const { clock, beforeUnacked, forgetMs = Infinity } = this.#options
+    acks.isUnresponsive = true
+    await beforeUnacked?.(acks.shard)
+
+    for (const [offset, waiter] of overdue) {
+      const hasEndedMeanwhile = acks.waiting.get(offset) !== waiter
+      if (hasEndedMeanwhile) continue
+      if (clock.monotonicMs() - waiter.sinceMs > forgetMs) {
+        acks.waiting.delete(offset)
+        this.bytes -= waiter.size
+      }
+      this.#stopWaiting(acks, offset, waiter)
+    }
   }
 }
 

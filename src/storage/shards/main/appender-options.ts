@@ -26,7 +26,7 @@ export type AppenderOptions = Readonly<{
   /** Whether concurrent write requests wait for each other (group-commit.ts). */
   sharesRecords?: boolean
   /** How long an append waits for the shard's ack once its record is durable. */
-  appliedWaitMs: number
+  appliedWaitMs: () => number
   /** Appends are rejected while records that are not yet applied take more bytes than this. */
   outstandingBytesMax: number
   /** A lower limit for the appends of receivers, so that senders cannot crowd out scrapes and rules. */

@@ -284,8 +284,8 @@ export class RecordSender {
           await this.#options.clock.sleep(firstRetryMs * 2 ** retries)
           result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
         }
-        // These appends will succeed without an ack. If the shard is about to split, the hive first spools their
-        // records, which the new shard may need
+        // These appends will succeed without an ack. While shards split, the hive first spools their records,
+        // which a new shard may need
         if (result.kind === 'ok' && this.#acks.isUnresponsive(outbox.shard))
           await this.#options.beforeUnacked?.(outbox.shard)
       } catch (thrown) {

@@ -26,7 +26,7 @@ it('takes back more refs in one record than a call stack holds, also where the l
     shards: 1,
     publisher: 1,
     lingerMs: 1,
-    appliedWaitMs: 1000,
+    appliedWaitMs: () => 1000,
     outstandingBytesMax: 1 << 30,
   })
   const handles = Uint32Array.from({ length: series }, (_, i) => appender.open(labelsFromObject({ i: String(i) })))
@@ -56,7 +56,7 @@ it('waits once for word of a shard that is silent, and again when it has been he
     shards: 1,
     publisher: 1,
     lingerMs: 1,
-    appliedWaitMs: 2_000,
+    appliedWaitMs: () => 2_000,
     outstandingBytesMax: 1 << 30,
   })
   const handle = Uint32Array.of(appender.open(labelsFromObject({ i: '0' })))
@@ -87,7 +87,7 @@ it.each(['is overdue', 'is overtaken', 'is that of a partial copy'])(
       shards: 1,
       publisher: 1,
       lingerMs: 1,
-      appliedWaitMs: 2_000,
+      appliedWaitMs: () => 2_000,
       outstandingBytesMax: 1 << 30,
       safeAgeMs: 60_000,
     }
@@ -130,7 +130,7 @@ it('releases refs under a load that puts samples into every record', async () =>
     shards: 1,
     publisher: 1,
     lingerMs: 1,
-    appliedWaitMs: 2_000,
+    appliedWaitMs: () => 2_000,
     outstandingBytesMax: 1 << 30,
   })
   const handles = Uint32Array.of(appender.open(labelsFromObject({ i: 'kept' })))
@@ -155,7 +155,7 @@ it('resolves a request to cut stale series that selects no shard', async () => {
     shards: 2,
     publisher: 1,
     lingerMs: 1,
-    appliedWaitMs: 2_000,
+    appliedWaitMs: () => 2_000,
     outstandingBytesMax: 1 << 30,
   })
   let isResolved = false

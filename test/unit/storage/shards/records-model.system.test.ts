@@ -53,7 +53,7 @@ function world() {
     shards: 1,
     publisher: 1,
     lingerMs: 1,
-    appliedWaitMs: 1000,
+    appliedWaitMs: () => 1000,
     outstandingBytesMax: 1 << 30,
     recordBytesMax,
     log: {

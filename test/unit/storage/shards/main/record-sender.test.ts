@@ -212,13 +212,38 @@ it('ends an append to an unresponsive shard only after `beforeUnacked`, which on
   const { append, clock, responses, states } = scriptedAppender({ beforeUnacked })
   await append()
   await clock.advance(2_000)
+  expect([states, calls.length]).toEqual([['waiting'], 1])
+  calls[0]()
   responses.push(unavailable)
   await append()
   await append()
-  expect([states, calls.length]).toEqual([['durable', 'UNAVAILABLE', 'waiting'], 1])
-  calls[0]()
+  expect([states, calls.length]).toEqual([['durable', 'UNAVAILABLE', 'waiting'], 2])
+  calls[1]()
   await clock.settle()
   expect(states[2]).toBe('durable')
+})
+
+it('takes an ack that arrives during `beforeUnacked`', async () => {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const { append, ack, clock, states, outstandingBytes } = scriptedAppender({ beforeUnacked: () => promise })
+  await append()
+  await clock.advance(2_000)
+  await ack(1)
+  resolve()
+  await append()
+  await ack(2)
+  expect([states, outstandingBytes()]).toEqual([['applied', 'applied'], 0])
+})
+
+it('follows a change of the wait for acks', async () => {
+  let waitMs = 2_000
+  const { append, clock, states } = scriptedAppender({ appliedWaitMs: () => waitMs })
+  await append()
+  await clock.advance(500)
+  expect(states).toEqual(['waiting'])
+  waitMs = 600
+  await clock.advance(500)
+  expect(states).toEqual(['durable'])
 })
 
 describe('a released ref', () => {
