@@ -37,9 +37,9 @@ it('the lock file, the chart, the image, the changelog and the docs have the ver
   expect(/^ARG VERSION=(.*)/m.exec(read('Dockerfile'))[1]).toBe(version)
   expect(/^## (?!Unreleased$)(.*)/m.exec(read('CHANGELOG.md'))[1]).toBe(version)
   const pages = [
-    'docs/exporters.md',
+    'docs/reference/client.md',
     'docs/kubernetes.md',
-    'docs/install.md',
+    'docs/reference/installation.md',
     'examples/kubernetes/promhive.yaml',
     'examples/kubernetes/hive-with-login.yaml',
   ]

@@ -30,9 +30,8 @@ const serverOfPage = { 'docs/pushgateway.md': 'pushgateway' }
 
 /** Flags that stand alone in a page, and belong to another program than its server. */
 const otherFlags = {
-  'docs/containers.md': ['--persistence.file', '--spider', '--post-data', '--no-check-certificate', '--tries'],
   'docs/deleting.md': ['--user'],
-  'docs/install.md': ['--nats-server', '--global'],
+  'docs/install.md': ['--nats-server'],
   'docs/kubernetes.md': ['--reset-then-reuse-values', '--reuse-values', '--atomic', '--rollback-on-failure'],
   'docs/migration.md': ['--storage.path', '--storage.tsdb.allow-overlapping-blocks'],
   'docs/services.md': ['--collector.systemd'],
@@ -41,6 +40,14 @@ const otherFlags = {
   'docs/reference/client.md': ['--web.telemetry-path'],
   'docs/reference/command-line.md': ['--help-man'],
   'docs/reference/configuration.md': ['--max-semi-space-size'],
+  'docs/reference/installation.md': [
+    '--global',
+    '--persistence.file',
+    '--spider',
+    '--post-data',
+    '--no-check-certificate',
+    '--tries',
+  ],
   'docs/reference/kubernetes.md': ['--collector.systemd'],
   'docs/reference/services.md': ['--store_container_labels', '--whitelisted_container_labels'],
   'docs/reference/storage.md': ['--storage.tsdb.use-lockfile'],

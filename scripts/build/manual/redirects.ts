@@ -5,6 +5,12 @@
  * without a row of their own: they keep their anchors, unless the row leads to one section.
  */
 export const redirects: Readonly<Record<string, string>> = {
+  'containers#health-checks-and-signals': 'reference/installation#health-checks-and-signals',
+  exporters: 'reference/client',
+  'exporters#exporters': 'reference/client#write-an-exporter',
+  'install#commands': 'reference/installation#commands',
+  'install#platforms': 'reference/installation#platforms',
+  'install#the-blackbox-exporter': 'reference/checks#the-blackbox-exporter',
   'reference/alerts#blindspot-1': 'reference/alerts#blindspot',
   'reference/alerts#hivetargetslost': 'runbook#targets-are-lost',
   'reference/alerts#promhiverulemetricvanished': 'runbook-server#a-metric-has-vanished',
