@@ -1,4 +1,4 @@
-// Three nodes under writes go to another, empty nats-server, one after the other, as docs/nats.md has it.
+// Three nodes under writes go to another, empty nats-server, one after the other, as in docs/reference/hive.md.
 // Afterwards every node answers with everything that was acknowledged, before, on the way and behind.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'

@@ -77,7 +77,7 @@ describe.skipIf(natsMissing !== '')(
         [{}, 'the server wants credentials, and none are given'],
       ]))
 
-    it('a user who may do no more than docs/nats.md says', async () => {
+    it('a user who may do no more than docs/reference/hive.md says', async () => {
       const hive = newHive()
       const mine = `"promhive.${hive}.>"`
       const nats = await startNats({

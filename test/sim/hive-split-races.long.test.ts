@@ -110,7 +110,7 @@ async function race(seed) {
     ...fault,
     atMs: rng.below(50),
   }))
-  // The exception of docs/reliability.md: the writer and both replicas lose power, and NATS loses its storage
+  // See docs/internals/guarantees.md: the writer and both replicas lose power, and NATS loses its storage
   const crash = faults.find(({ kind }) => kind === 'more nodes crash than there are copies')
   if (crash !== undefined && faults.some(({ kind }) => kind === 'NATS loses its storage')) {
     const fromMs = clock.nowMs() + crash.atMs - writeEveryMs - 50
