@@ -42,7 +42,7 @@ describe.skipIf(missing)(`databases ${missing}`, { timeout: 30 * minuteMs }, () 
       Object.assign(healthy, {
         [`postgres-${load}`]: postgres,
         [`postgres-${load}-replica`]: await postgres.replica([], 'replica'),
-        [`postgres-${load}-delayed`]: await postgres.replica(["recovery_min_apply_delay = '15min'"]),
+        [`postgres-${load}-delayed`]: await postgres.replica(["recovery_min_apply_delay = '6min'"]),
         [`mysql-${load}`]: mysql,
         [`mysql-${load}-replica`]: await mysql.replica(),
         [`mysql-${load}-delayed`]: await mysql.replica({ delaySeconds: 900 }),
@@ -60,14 +60,15 @@ describe.skipIf(missing)(`databases ${missing}`, { timeout: 30 * minuteMs }, () 
       ),
     )
 
-    // Halfway, the busy servers and their replicas restart, and the quiet ones get their only write
-    await sleep(7 * minuteMs)
+    // The busy servers and their replicas restart, and the quiet ones get their only write. A delayed replica of
+    // PostgreSQL connects again only after its delay, so that must end before the test does
+    await sleep(4 * minuteMs)
     for (const name of Object.keys(healthy).filter((one) => /-busy(-replica)?$/.test(one))) {
       await healthy[name].stop()
       await healthy[name].start()
     }
     for (const database of quiet) await database.work()
-    await sleep(7 * minuteMs)
+    await sleep(10 * minuteMs)
 
     expect(monitor.changesOf('postgres', 'mysql', 'redis')).toEqual([])
     // A pending alert would fire after the end of the test
