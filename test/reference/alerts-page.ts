@@ -1,4 +1,4 @@
-// docs/reference/alerts.md, from the rule files. The tables of docs/runbook.md say where each alert is explained.
+// docs/reference/alerts.md, from the rule files. Each alert links to the runbook entry that names it.
 import { parse } from 'yaml'
 import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
 import { builtInRuleFile } from '../support/checks/built-in-rules.ts'
@@ -20,7 +20,7 @@ export function alertsPage(): Files {
     '## The alert of the server',
     '### BlindSpot',
     paragraph(`Every server sends this alert for its [blind spots](../blind-spots.md), without a rule.
-      [What to do](../${runbookEntry('BlindSpot')}).`),
+      [What to do](../runbook-server.md#there-is-a-blind-spot).`),
 
     '## Alerts of init',
     paragraph(`These [rules are built in](../built-in-rules.md), and shown with their defaults. \`PushIsStale\` needs a job
@@ -66,11 +66,17 @@ function withPlaceholders(template: string): string {
     .replace(/\.?$/, '.')
 }
 
-/** The target of the link in the alert's row, relative to docs/. */
-function runbookEntry(alert: string): string {
-  const row = new RegExp(`^\\|.*\\b${alert}\\b.*`, 'm').exec(read('docs/runbook.md'))?.[0] ?? ''
-  const target = /\]\(([^)]+)\)/.exec(row)?.[1]
-  if (target === undefined) throw new Error(`no table in docs/runbook.md links the alert ${alert} to an entry`)
+const runbooks = ['', '-targets', '-services', '-databases', '-server', '-bucket'].map((topic) => `runbook${topic}.md`)
 
-  return target.startsWith('#') ? `runbook.md${target}` : target
+/** The first section of the runbooks that names the alert, relative to docs/. */
+function runbookEntry(alert: string): string {
+  for (const file of runbooks) {
+    const sections = read(`docs/${file}`).split(/^## /m).slice(1)
+    const section = sections.find((text) => text.includes(code(alert)))
+    if (section === undefined) continue
+
+    const heading = section.slice(0, section.indexOf('\n'))
+    return `${file}#${heading.toLowerCase().replaceAll(' ', '-')}`
+  }
+  throw new Error(`no section of docs/runbook*.md names the alert ${alert}`)
 }

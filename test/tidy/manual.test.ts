@@ -72,7 +72,7 @@ const rearranged = servedPages(pages, {
   tools: 'reference/command-line',
   'tools#backfill': 'import#backfill',
   'single-sign-on': 'access#single-sign-on',
-  'storage#leave-headroom': 'retention#leave-headroom',
+  'troubleshooting#leave-headroom': 'retention#leave-headroom',
 })
 
 it.each([
@@ -80,8 +80,8 @@ it.each([
   { former: 'tools', present: 'reference/command-line' },
   { former: 'tools#backfill', present: 'import#backfill' },
   { former: 'single-sign-on#signing-in', present: 'access#single-sign-on' },
-  { former: 'storage#leave-headroom', present: 'retention#leave-headroom' },
-  { former: 'storage#a-full-disk', present: 'storage#a-full-disk' },
+  { former: 'troubleshooting#leave-headroom', present: 'retention#leave-headroom' },
+  { former: 'troubleshooting#a-full-disk', present: 'troubleshooting#a-full-disk' },
 ])('the address $former leads to $present', ({ former, present }) => {
   expect(follow(former, rearranged)).toBe(present)
   expect(deadOf([present])).toEqual([])
@@ -112,7 +112,9 @@ it('redirects lead to sections that exist, and hide none', () => {
 it('a client without a browser gets the text of a page that is gone, and a link for a section that has moved', () => {
   expect(rearranged.get('tools').markdown).toContain(pages.get('reference/command-line').markdown)
   expect(rearranged.get('tools').markdown).toContain(pages.get('import').markdown)
-  expect(rearranged.get('storage').markdown).toContain('[#leave-headroom](manual?page=retention#leave-headroom)')
+  expect(rearranged.get('troubleshooting').markdown).toContain(
+    '[#leave-headroom](manual?page=retention#leave-headroom)',
+  )
 })
 
 it.each([
@@ -156,7 +158,7 @@ it.each([
 it.each([
   { query: 'maintenance window', target: 'on-call#a-weekly-maintenance-window' },
   { query: 'keep some metrics longer', target: 'retention#keep-some-metrics-longer' },
-  { query: 'disk full', target: 'storage#a-full-disk' },
+  { query: 'disk full', target: 'troubleshooting#a-full-disk' },
   { query: 'what changed', target: 'what-changed' },
 ])('the first hit for "$query" is its guide', ({ query, target }) => {
   expect(search(query, { hitsMax: 1, needsAllWords: true })).toMatchObject([{ target }])

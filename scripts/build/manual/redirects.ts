@@ -21,4 +21,8 @@ export const redirects: Readonly<Record<string, string>> = {
   'reference/alerts#hivetargetslost': 'runbook#targets-are-lost',
   'reference/alerts#promhiverulemetricvanished': 'runbook-server#a-metric-has-vanished',
   'reference/alerts#promhivetargetslost': 'runbook#targets-are-lost',
+  'slow-server': 'troubleshooting#find-who-loads-the-server',
+  'slow-server#what-counts': 'reference/troubleshooting#query-costs',
+  storage: 'troubleshooting',
+  'storage#when-the-storage-fails': 'troubleshooting#a-full-disk',
 }

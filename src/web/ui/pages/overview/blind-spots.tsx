@@ -40,7 +40,7 @@ const linkTo = (page: string, search = ''): string => `${page}?${formOf({ search
 /** The name of each kind, and the page that has its details. */
 const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labels: LabelSet) => string }>>> = {
   'failing-disk': { name: 'Failing disk', link: () => 'tsdb-status' },
-  'wrong-clock': { name: 'Wrong clock', link: () => manualLink('storage#a-wrong-clock') },
+  'wrong-clock': { name: 'Wrong clock', link: () => manualLink('troubleshooting#a-wrong-clock') },
   'refused-series': { name: 'Refused series', link: () => 'tsdb-status?view=series' },
   'failing-rule': { name: 'Failing rule', link: () => 'rules' },
   'failing-alertmanager': { name: 'Failing Alertmanager', link: () => 'alertmanager-discovery' },
