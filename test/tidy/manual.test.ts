@@ -68,7 +68,7 @@ function follow(link: string, manual = served): string {
 }
 
 const rearranged = servedPages(pages, {
-  'bucket-labels': 'bucket-maintenance',
+  'bucket-labels': 'history',
   tools: 'reference/command-line',
   'tools#backfill': 'import#backfill',
   'single-sign-on': 'access#single-sign-on',
@@ -76,7 +76,7 @@ const rearranged = servedPages(pages, {
 })
 
 it.each([
-  { former: 'bucket-labels#changing-external-labels', present: 'bucket-maintenance#changing-external-labels' },
+  { former: 'bucket-labels#changing-external-labels', present: 'history#changing-external-labels' },
   { former: 'tools', present: 'reference/command-line' },
   { former: 'tools#backfill', present: 'import#backfill' },
   { former: 'single-sign-on#signing-in', present: 'access#single-sign-on' },

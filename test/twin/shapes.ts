@@ -312,7 +312,7 @@ class WithBucket extends Shape {
   override async upload(newestMs: number): Promise<void> {
     const [node] = this.nodes
     if (this.#bucket === null) mkdirSync((this.#bucket = join(node.home.path, 'bucket')))
-    // The claim of a killed original expires within four minutes (bucket-maintenance.md), and each restart would begin
+    // The claim of a killed original expires within four minutes (docs/history.md), and each restart would begin
     // that wait again
     if (this.#isReplacement)
       await until('it replaces its original', () => node.log.includes('replaces an earlier one'), 250_000, 500)
