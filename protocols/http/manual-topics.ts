@@ -42,7 +42,7 @@ export const manualTopics = {
   machineLoss: 'runbook#would-the-hive-survive',
   secretChange: 'hive#replacing-the-secret',
   hiveProblems: 'runbook',
-  trial: 'trial',
+  trial: 'migration#run-a-trial',
   statusPage: 'status-page#when-publishing-fails',
   migration: 'migration',
   finishMigration: 'migration#finishing',

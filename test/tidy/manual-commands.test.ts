@@ -33,9 +33,8 @@ const otherFlags = {
   'docs/deleting.md': ['--user'],
   'docs/install.md': ['--nats-server'],
   'docs/kubernetes.md': ['--reset-then-reuse-values', '--reuse-values', '--atomic', '--rollback-on-failure'],
-  'docs/migration.md': ['--storage.path', '--storage.tsdb.allow-overlapping-blocks'],
+  'docs/migration.md': ['--storage.path'],
   'docs/services.md': ['--collector.systemd'],
-  'docs/trial.md': ['--network'],
   'docs/reference/checks.md': ['--sysctl'],
   'docs/reference/client.md': ['--web.telemetry-path'],
   'docs/reference/command-line.md': ['--help-man'],
@@ -49,6 +48,7 @@ const otherFlags = {
     '--tries',
   ],
   'docs/reference/kubernetes.md': ['--collector.systemd'],
+  'docs/reference/migration.md': ['--network', '--storage.tsdb.allow-overlapping-blocks'],
   'docs/reference/services.md': ['--store_container_labels', '--whitelisted_container_labels'],
   'docs/reference/storage.md': ['--storage.tsdb.use-lockfile'],
 }

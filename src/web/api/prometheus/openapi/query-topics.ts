@@ -232,7 +232,7 @@ export const backtests: ApiTopic = {
 export const trial: ApiTopic = {
   title: 'Trial',
   description: 'Only `promhive try` has these paths.',
-  guide: 'trial.md',
+  guide: 'migration.md#run-a-trial',
   operations: [
     {
       methods: ['GET'],
