@@ -39,6 +39,7 @@ it('the lock file, the chart, the image, the changelog and the docs have the ver
   const pages = [
     'docs/reference/client.md',
     'docs/kubernetes.md',
+    'docs/reference/kubernetes.md',
     'docs/reference/installation.md',
     'examples/kubernetes/promhive.yaml',
     'examples/kubernetes/hive-with-login.yaml',

@@ -126,7 +126,7 @@ exec nats-server "$@"
 {{- with lookup "v1" "ConfigMap" .Release.Namespace (print $name "-nats") -}}
 {{- $mode := dig "metadata" "annotations" "promhive.io/login" "disabled" . -}}
 {{- if eq $mode "disabled" -}}
-{{- fail "NATS would refuse the running pods, which send no password: upgrade with `--set hive.nats.login.mode=optional --wait` first. See \"Turn on the login\" in docs/kubernetes.md" -}}
+{{- fail "NATS would refuse the running pods, which send no password: upgrade with `--set hive.nats.login.mode=optional --wait` first. See \"Turn on the login\" in docs/reference/kubernetes.md" -}}
 {{- end -}}
 
 {{- $only := list (dict "user" "promhive" "secret" (dig "metadata" "annotations" "promhive.io/login-secret" "" .)) -}}
@@ -136,7 +136,7 @@ exec nats-server "$@"
 {{- $new := splitList " " (include "promhive.natsLoginIds" (list $ $wanted)) -}}
 {{- $getsNewPassword := not (or $.Values.hive.nats.login.existingSecret (include "promhive.natsPassword" (list $ (first $wanted).secret))) -}}
 {{- if or $getsNewPassword (not (has (first $old) $new)) (not (has (first $new) $old)) -}}
-{{- fail (printf "the running pods and the new ones would refuse each other, because the user %s and the Secret %s do not have their password. See \"Replace the password\" in docs/kubernetes.md" (first $wanted).user (first $wanted).secret) -}}
+{{- fail (printf "the running pods and the new ones would refuse each other, because the user %s and the Secret %s do not have their password. See \"Replace the password\" in docs/reference/kubernetes.md" (first $wanted).user (first $wanted).secret) -}}
 {{- end -}}
 
 {{- if or (eq $mode "optional") (not (deepEqual $old $new)) -}}

@@ -10,7 +10,7 @@
 {{- $routes = append $routes (printf "nats://%s-%d.%s:6222" $name $i $name) }}
 {{- end }}
 {{- if ne $login "required" }}
-# WARNING: every pod that reaches this NATS can read and write all samples. See "Turn on the login" in docs/kubernetes.md.
+# WARNING: every pod that reaches this NATS can read and write all samples. See "Turn on the login" in docs/reference/kubernetes.md.
 {{- end }}
 apiVersion: v1
 kind: ConfigMap
