@@ -1,4 +1,4 @@
-// Follows docs/behind-nat.md with its own files. Paths, addresses and intervals differ, and the agent is started as the
+// Follows docs/agents.md with its own files. Paths, addresses and intervals differ, and the agent is started as the
 // package's unit starts it.
 import { execFile } from 'node:child_process'
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { node, program, root } from '../support/server.ts'
 
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
-const guide = read(root, 'docs/behind-nat.md')
+const guide = read(root, 'docs/agents.md')
 const [agentConfig, agentEnv] = Array.from(guide.matchAll(/^```(?:yaml|ini)\n([^`]*)```/gm), ([, block]) => block)
 const waitMs = 120_000
 

@@ -62,7 +62,7 @@ export const serveHelp: CommandHelp = {
     { title: 'Hive', prefixes: ['cluster.'], guide: 'hive.md' },
     { title: 'NATS', prefixes: ['cluster.nats', 'cluster.hive'], guide: 'nats.md' },
     { title: 'Kubernetes', prefixes: ['kubernetes.'], guide: 'kubernetes.md' },
-    { title: 'Agent', prefixes: ['agent', 'storage.agent.'], guide: 'configuration.md#agents' },
+    { title: 'Agent', prefixes: ['agent', 'storage.agent.'], guide: 'agents.md' },
     { title: 'Process', prefixes: ['process.'] },
     { title: 'Logging', prefixes: ['log.'] },
     {
