@@ -5,8 +5,15 @@
  * without a row of their own: they keep their anchors, unless the row leads to one section.
  */
 export const redirects: Readonly<Record<string, string>> = {
+  'alertmanager#migrate-a-cluster': 'reference/notifications#migrate-a-cluster',
+  'alertmanager#the-last-delivery': 'reference/notifications#the-last-delivery',
+  'alertmanager#time-zones': 'reference/silences#time-zones',
+  'alertmanager#when-notifications-are-sent': 'reference/notifications#when-notifications-are-sent',
   'behind-nat': 'agents',
   'behind-nat#a-machine-behind-nat': 'agents',
+  'blind-spots#notes': 'reference/blind-spots#notes',
+  'blind-spots#rules-that-cannot-fire': 'reference/blind-spots#rules-that-cannot-fire',
+  'blind-spots#what-is-not-reported': 'reference/blind-spots#what-is-not-reported',
   'bucket-maintenance': 'history',
   'bucket-maintenance#beside-another-compactor': 'reference/bucket#beside-another-compactor',
   'bucket-maintenance#blocks-of-other-servers': 'reference/bucket#blocks-of-other-servers',
@@ -41,6 +48,8 @@ export const redirects: Readonly<Record<string, string>> = {
   'nats#moving-to-other-servers': 'reference/hive#moving-to-other-nats-servers',
   'nats#sizes': 'reference/hive#size-of-the-streams',
   'nats#stream-replicas': 'reference/hive#stream-replicas',
+  'notifications#if-you-also-edit-the-file': 'reference/notifications#if-you-also-edit-the-file',
+  'notifications#in-a-hive': 'reference/notifications#in-a-hive',
   'opentelemetry#how-metrics-are-translated': 'reference/http-api#how-metrics-are-translated',
   'pushgateway#in-a-hive': 'reference/http-api#pushes-in-a-hive',
   'pushgateway#persistence': 'reference/http-api#persistence-of-pushes',
