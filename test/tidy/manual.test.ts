@@ -159,7 +159,7 @@ it.each([
   { query: 'maintenance window', target: 'on-call#a-weekly-maintenance-window' },
   { query: 'keep some metrics longer', target: 'retention#keep-some-metrics-longer' },
   { query: 'disk full', target: 'troubleshooting#a-full-disk' },
-  { query: 'what changed', target: 'what-changed' },
+  { query: 'what changed', target: 'incidents#what-changed' },
 ])('the first hit for "$query" is its guide', ({ query, target }) => {
   expect(search(query, { hitsMax: 1, needsAllWords: true })).toMatchObject([{ target }])
 })

@@ -197,7 +197,7 @@ const ruleFile = required('rules', 'The text of a rule file.')
 export const backtests: ApiTopic = {
   title: 'Backtests',
   description: 'Replay alerting rules on stored samples. Nothing is stored or sent.',
-  guide: 'backtest.md',
+  guide: 'incidents.md#backtests',
   operations: [
     {
       methods: ['GET', 'POST'],
