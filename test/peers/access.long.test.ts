@@ -1,4 +1,5 @@
-// LONG=1: the example of docs/access.md, with a real Prometheus as the team's agent, and the tools as its clients.
+// LONG=1: the example of docs/reference/access.md, with a real Prometheus as the team's agent, and the tools as its
+// clients.
 // PROMETHEUS names the program. It must be version 3, because Debian's build of 2.42 does not send the `headers` of
 // `remote_write`.
 import { execFile } from 'node:child_process'
@@ -13,7 +14,7 @@ import { freePort, Process, temporaryDirectory, until } from '../support/process
 import { node, program, root } from '../support/server.ts'
 import { isVersion3 } from '../twin/reference.ts'
 
-const example = readFileSync(join(root, 'docs/access.md'), 'utf8').split('## A complete example')[1].split('\n## ')[0]
+const example = readFileSync(join(root, 'docs/reference/access.md'), 'utf8').split('## A complete example')[1].split('\n## ')[0]
 const [accessFile, agentFile] = Array.from(example.matchAll(/```yaml\n([^]*?)```/g), ([, text]) => parse(text))
 const promhive = (...args) => promisify(execFile)(node, [program, ...args])
 

@@ -5,6 +5,13 @@
  * without a row of their own: they keep their anchors, unless the row leads to one section.
  */
 export const redirects: Readonly<Record<string, string>> = {
+  'access#a-complete-example': 'reference/access#a-complete-example',
+  'access#callers': 'reference/access#callers',
+  'access#changing-the-file': 'reference/access#changing-the-file',
+  'access#in-kubernetes': 'reference/access#in-kubernetes',
+  'access#tokens': 'reference/access#tokens',
+  'access#users-behind-a-proxy': 'reference/access#users-behind-a-proxy',
+  'access#users-with-passwords': 'reference/access#users-with-passwords',
   'alertmanager#migrate-a-cluster': 'reference/notifications#migrate-a-cluster',
   'alertmanager#the-last-delivery': 'reference/notifications#the-last-delivery',
   'alertmanager#time-zones': 'reference/silences#time-zones',
@@ -51,6 +58,7 @@ export const redirects: Readonly<Record<string, string>> = {
   'nats#moving-to-other-servers': 'reference/hive#moving-to-other-nats-servers',
   'nats#sizes': 'reference/hive#size-of-the-streams',
   'nats#stream-replicas': 'reference/hive#stream-replicas',
+  'network#pages-of-other-origins': 'reference/access#pages-of-other-origins',
   'notifications#if-you-also-edit-the-file': 'reference/notifications#if-you-also-edit-the-file',
   'notifications#in-a-hive': 'reference/notifications#in-a-hive',
   'opentelemetry#how-metrics-are-translated': 'reference/http-api#how-metrics-are-translated',
