@@ -5,9 +5,9 @@
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
+import { holdWatchOption, longestHoldMs } from '../support/bench/longest-hold.ts'
 import { manyJobs } from '../support/bench/many-jobs.ts'
 import { until } from '../support/processes.ts'
 import { cpuOf } from '../support/usage.ts'
@@ -16,13 +16,12 @@ const { BENCH, JOBS = '200,600', RULES = '5000' } = process.env
 /** Discovery passes on its targets after five seconds. */
 const settleMs = 7_000
 const holdMsMax = 100
-const holdWatch = fileURLToPath(new URL('../support/bench/hold-watch.cjs', import.meta.url))
 
 async function start(compared, flags = []) {
   const own = compared.name === 'promhive' ? ['--web.enable-config-api'] : []
   const options = {
     flags: ['--web.enable-lifecycle', ...own, ...flags],
-    env: { NODE_OPTIONS: `--require=${JSON.stringify(holdWatch)}` },
+    env: { NODE_OPTIONS: holdWatchOption },
   }
   const server = await startCompared(compared, {}, options)
   onTestFinished(() => server.stop())
@@ -35,15 +34,6 @@ async function start(compared, flags = []) {
   }
   const ruleCount = async () => (await data('/api/v1/rules')).groups.flatMap(({ rules }) => rules).length
   return { ...server, name: compared.name, write, data, reload, ruleCount }
-}
-
-/** The longest hold since the last call. */
-async function longestHoldMs({ pid, log }) {
-  const from = log().length
-  process.kill(pid, 'SIGUSR2')
-  const find = () => /longest hold: (\d+) ms/.exec(log().slice(from))
-  await until('the longest hold is printed', async () => find() !== null)
-  return Number(find()[1])
 }
 
 /** Applies each change to all servers, of which Promhive is the last. */
