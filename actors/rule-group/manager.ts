@@ -39,7 +39,7 @@ import {
 } from '../../src/alerting/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleAddress } from '../../protocols/bus/rule-records.ts'
-import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { RuleGroupStatus, RuleSelection } from '../../protocols/bus/status.ts'
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 import { groupItem, type WorkItem } from '../../cluster/placement/work-item.ts'
 import type { WorkShare } from '../membership/membership.ts'
@@ -288,8 +288,9 @@ export class RuleManager {
   }
 
   /** The groups for the API, without the dormant ones, sorted by file and name. */
-  groups(): readonly RuleGroupStatus[] {
-    const statuses = [...this.#groups.values()].flatMap(({ state }) => (state.isDormant ? [] : this.#statusOf(state)))
+  groups(selection: RuleSelection = {}): readonly RuleGroupStatus[] {
+    const awake = [...this.#groups.values()].filter(({ state }) => !state.isDormant)
+    const statuses = awake.map(({ state }) => this.#statusOf(state, selection))
     return statuses.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
   }
 
@@ -303,8 +304,9 @@ export class RuleManager {
     return this.#selectorChecks?.checked() ?? null
   }
 
-  #statusOf(state: GroupState): RuleGroupStatus {
-    const status = this.#selectorChecks?.withEmptySelectors(state.status(), state.options) ?? state.status()
+  #statusOf(state: GroupState, selection: RuleSelection = {}): RuleGroupStatus {
+    const checks = selection.onlyAlerts === true ? null : this.#selectorChecks
+    const status = checks?.withEmptySelectors(state.status(), state.options) ?? state.status(selection)
     const ownerReason = this.#deps.share?.ownerReason?.(groupItem(state.options))
     return ownerReason === undefined ? status : { ...status, ownerReason }
   }

@@ -60,7 +60,13 @@ const diagnosesPerRoundMax = 100
 const discoveryMs = 10_000
 
 /** What is checked for the rules of one owner: needs by expression, and watches by `matchersKey`. */
-type OwnerChecks = Readonly<{ owner: Labels; needs: Map<string, SeriesNeed>; watches: Map<string, SelectorWatch> }>
+type OwnerChecks = Readonly<{
+  owner: Labels
+  needs: Map<string, SeriesNeed>
+  watches: Map<string, SelectorWatch>
+  /** The same watches by the matchers in `needs`, which saves making their keys for each request. */
+  watchesByMatchers: Map<SelectorNeed['matchers'], SelectorWatch>
+}>
 type Configuration = Readonly<{ options: RuleManagerOptions; localGroups: readonly RuleGroup[] }>
 type VanishedMetric = Readonly<{ group: RuleGroup; rule: RuleOptions; metric: string }>
 
@@ -142,7 +148,7 @@ export class SelectorChecks {
       // Rules without an owner see all recorded metrics. A tenant sees its own, and those recorded without an owner
       // Groups without a tenant have the owner key ''
       const isRecorded = recorders !== undefined && (ownerKey === '' || recorders.has('') || recorders.has(ownerKey))
-      const watch = checks!.watches.get(matchersKey(selector.matchers))!
+      const watch = checks!.watchesByMatchers.get(selector.matchers)!
       return find(watch, selector, isRecorded)
     })
   }
@@ -160,6 +166,7 @@ export class SelectorChecks {
       // Other findings are left out if remote read may supply the series, or if an annotation of the rule says so
       return readsRemote() || reportsOnlyVanished(rule) ? null : finding
     })
+    if (findings.length <= 1) return findings
     const bySelector = new Map(findings.map((finding) => [finding.selector, finding]))
     return [...bySelector.values()]
   }
@@ -205,15 +212,23 @@ export class SelectorChecks {
     for (const { owner = [], rules } of configuration.localGroups) {
       const key = labelsKey(owner)
       const previous = this.#checksByOwner.get(key)
-      const checks: OwnerChecks = owners.get(key) ?? { owner, needs: new Map(), watches: new Map() }
+      const checks: OwnerChecks = owners.get(key) ?? {
+        owner,
+        needs: new Map(),
+        watches: new Map(),
+        watchesByMatchers: new Map(),
+      }
       owners.set(key, checks)
       for (const { expr } of rules.filter(areSelectorsChecked)) {
         const need = previous?.needs.get(expr) ?? needOf(readExpression(expr, this.#deps.features).expr)
         checks.needs.set(expr, need)
         for (const { matchers } of selectorNeeds(need)) {
           const selectorKey = matchersKey(matchers)
-          const watch = previous?.watches.get(selectorKey) ?? new SelectorWatch(matchers, this.#deps.expectAfterMs)
-          checks.watches.set(selectorKey, watch)
+          const watch = checks.watches.getOrInsertComputed(
+            selectorKey,
+            () => previous?.watches.get(selectorKey) ?? new SelectorWatch(matchers, this.#deps.expectAfterMs),
+          )
+          checks.watchesByMatchers.set(matchers, watch)
         }
         yield
       }

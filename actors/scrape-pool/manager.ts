@@ -8,7 +8,7 @@ import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { sameValue } from '../../src/core/base/secret.ts'
-import { sliceMs, takeSlices } from '../../src/core/base/slices.ts'
+import { inSlices, sliceMs, takeSlices } from '../../src/core/base/slices.ts'
 import type { Steps } from '../../src/core/base/steps.ts'
 import { noteWork } from '../../src/core/base/thread/work.ts'
 import type { Appender } from '../../src/core/model/appender.ts'
@@ -303,7 +303,7 @@ export class ScrapeManager {
    * @param metric the name of a family.
    */
   async metadata(metric = allMetrics): Promise<TargetMetadata[]> {
-    return (await takeSlices(this.#metadataSteps(metric), this.#setup.clock))!.value
+    return inSlices(this.#metadataSteps(metric), this.#setup.clock)
   }
 
   *#metadataSteps(metric: string): Steps<TargetMetadata[]> {

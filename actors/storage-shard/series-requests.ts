@@ -15,6 +15,7 @@ import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../s
 import { selectSeries } from '../../src/storage/tsdb/head/select.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { writeLabelSets } from '../../src/storage/shards/shared/label-sets-json.ts'
+import { exemplarsPacking, packedIfAllowed, samplesPacking } from '../../src/storage/shards/shared/packed-reads.ts'
 import { packSamples } from '../../src/storage/shards/shared/packed-samples.ts'
 import { seriesOfRuns } from '../../src/storage/shards/shared/series-runs.ts'
 import { chunksOf } from '../../src/storage/shards/worker/chunks.ts'
@@ -158,7 +159,7 @@ export function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     samples(request, context) {
       if (request.isInternal !== true) queried.exported(request.matchers)
       const read = request.asRuns === true ? readAllRuns : readSamples
-      return { body: read(seriesSource(context), request, context) }
+      return packedIfAllowed(request, read(seriesSource(context), request, context), samplesPacking)
     },
     packedSamples(request, context) {
       if (request.isInternal !== true) queried.exported(request.matchers)
@@ -171,7 +172,7 @@ export function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     },
     exemplars(request, { shards }) {
       queried.listed(request)
-      return { body: readExemplars(state, request, shards) }
+      return packedIfAllowed(request, readExemplars(state, request, shards), exemplarsPacking)
     },
   }
 }
@@ -250,8 +251,8 @@ function readSamples(
     out.push({
       labels,
       times: columns.times.slice(0, columns.length),
-      // Copied as bits, two words for each value, which preserves staleness markers
-      values: new Float64Array(columns.bits.slice(0, columns.length * 2).buffer),
+      // `slice` copies bit for bit, which preserves staleness markers
+      values: columns.values.slice(0, columns.length),
       histograms: columns.histograms,
       ...(columns.startTimes !== null && { startTimes: columns.startTimes.slice(0, columns.length) }),
     })

@@ -13,6 +13,7 @@ import type {
   RelabelStep,
   RouteStatus,
   RuleGroupStatus,
+  RuleSelection,
   TargetCount,
   TargetCounting,
   TargetMetadata,
@@ -87,7 +88,7 @@ export const channels = {
   jobMetadata: channel<string, readonly TargetMetadata[]>('scrape.job-metadata'),
   /** Like `metadata`, for what a node has received by remote write and OTLP. Since release 0.3. */
   writtenMetadata: channel<string, readonly TargetMetadata[]>('written.metadata'),
-  ruleGroups: channel<null, readonly RuleGroupStatus[]>('rules.groups'),
+  ruleGroups: channel<RuleSelection | null, readonly RuleGroupStatus[]>('rules.groups'),
   alertmanagers: channel<null, AlertmanagerUrls>('notifier.alertmanagers'),
   /** Scrapes targets now. Answers with their new status after that; with an empty list if the node has none of them. */
   scrapeNow: channel<TargetAddress, readonly ActiveTarget[]>('scrape.now', orderDeadlineMs),

@@ -104,6 +104,9 @@ export type RuleGroupStatus = Readonly<{
   saved?: SavedGroupAddress
   rules: readonly RuleStatus[]
 }>
+/** With `onlyAlerts`, the caller reads only alerts, so a node may omit other rules, and `emptySelectors`. */
+export type RuleSelection = Readonly<{ onlyAlerts?: boolean }>
+
 export type RuleStatus = AlertingRuleStatus | RecordingRuleStatus
 export type RuleHealth = 'unknown' | 'ok' | 'err'
 type RuleCommon = Readonly<{

@@ -2,8 +2,9 @@
 // mapping of OTLP, with 64-bit integers as strings, ids of traces and spans in hexadecimal, and names in camelCase
 // (snake_case is accepted too).
 import { PromhiveError } from '../../src/core/base/errors.ts'
+import { finishSteps, type Steps } from '../../src/core/base/steps.ts'
 import { ProtoWriter } from '../remote/protobuf.ts'
-import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
+import { isJsonObject, isUnparsed, itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
 import { delimited, fixed64, varint } from './tags.ts'
 
 /**
@@ -15,7 +16,8 @@ type Scalar = 'text' | 'bool' | 'int' | 'uint' | 'sint' | 'fixed' | 'double' | '
  * The schema of a message: the protobuf field number and type for each JSON name. The schema of a nested message is a
  * function, because schemas are recursive.
  */
-type Fields = Readonly<Record<string, readonly [field: number, type: Scalar | (() => Fields)]>>
+type Fields = Readonly<Record<string, Field>>
+type Field = readonly [number: number, type: Scalar | (() => Fields)]
 
 const anyValue: Fields = {
   stringValue: [1, 'text'],
@@ -97,33 +99,69 @@ const depthMax = 100
 const quotedLevelsMax = 8
 
 /** Throws PromhiveError DECODE, which names the invalid field. */
-export function protobufOfJson(body: Uint8Array): Uint8Array {
+export function* protobufStepsOfJson(body: Uint8Array): Steps<Uint8Array> {
   const writer = new ProtoWriter(body.length)
-  const rootPath: string[] = []
   // Large objects and arrays stay unparsed until `membersOf` or `itemsOf` reaches them, which saves memory
-  writeMessage(writer, parseInPieces(body), request, rootPath)
+  yield* writeLargeMessage(writer, parseInPieces(body), request, [])
   return writer.written()
 }
+
+export const protobufOfJson = (body: Uint8Array): Uint8Array => finishSteps(protobufStepsOfJson(body))
 
 const invalidField = (path: readonly string[], wanted: string): PromhiveError =>
   new PromhiveError('DECODE', `cannot read the request: ${path.join('.') || 'it'} is not ${wanted}`, {
     path: path.join('.'),
   })
 
-function writeMessage(writer: ProtoWriter, json: unknown, fields: Fields, path: readonly string[]): void {
+/** Like `writeMessage`, for an object that may still be unparsed. Each parsed value is written in one step. */
+function* writeLargeMessage(writer: ProtoWriter, json: unknown, fields: Fields, path: string[]): Steps {
   const members = membersOf(json)
   if (members === null) throw invalidField(path, 'an object')
-  if (path.length > depthMax) throw invalidField(path.slice(0, quotedLevelsMax), `of at most ${depthMax} levels`)
   for (const [name, member] of members) {
-    const camelCaseName = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
-    if (!Object.hasOwn(fields, camelCaseName) || member === null) continue
-    const [field, type] = fields[camelCaseName]!
-    // An array becomes a repeated field
+    const field = fieldNamed(fields, name)
+    if (field === undefined || member === null) continue
+    const [number, type] = field
+    path.push(name)
     for (const item of itemsOf(member) ?? [member]) {
-      if (typeof type === 'string') writeScalar(writer, field, type, item, [...path, name])
-      else writer.message(field, () => writeMessage(writer, item, type(), [...path, name]))
+      if (typeof type !== 'string' && isUnparsed(item)) {
+        const start = writer.beginMessage(number)
+        yield* writeLargeMessage(writer, item, type(), path)
+        writer.endMessage(start)
+      } else writeField(writer, field, item, path)
+      yield
     }
+    path.pop()
   }
+}
+
+/** @param path the names that lead to the object. It is extended while a member is written. */
+function writeMessage(writer: ProtoWriter, json: unknown, fields: Fields, path: string[]): void {
+  if (!isJsonObject(json)) throw invalidField(path, 'an object')
+  if (path.length > depthMax) throw invalidField(path.slice(0, quotedLevelsMax), `of at most ${depthMax} levels`)
+  for (const name in json) {
+    const member = json[name]
+    const field = fieldNamed(fields, name)
+    if (field === undefined || member === null) continue
+    path.push(name)
+    // An array becomes a repeated field
+    if (Array.isArray(member)) for (const item of member) writeField(writer, field, item, path)
+    else writeField(writer, field, member, path)
+    path.pop()
+  }
+}
+
+function fieldNamed(fields: Fields, name: string): Field | undefined {
+  if (Object.hasOwn(fields, name)) return fields[name]
+  const camelCaseName = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
+  return Object.hasOwn(fields, camelCaseName) ? fields[camelCaseName] : undefined
+}
+
+function writeField(writer: ProtoWriter, field: Field, json: unknown, path: string[]): void {
+  const [number, type] = field
+  if (typeof type === 'string') return writeScalar(writer, number, type, json, path)
+  const start = writer.beginMessage(number)
+  writeMessage(writer, json, type(), path)
+  writer.endMessage(start)
 }
 
 /** Writes one field, with its tag. `path` names it in errors. */

@@ -257,21 +257,34 @@ export class ProtoWriter extends ByteWriter {
     this.uvarint(value.length)
     this.raw(value)
   }
-  /** Writes a message whose fields `body` writes. The length is inserted afterwards. */
+  /** Writes a message whose fields `body` writes. */
   message(field: number, body: () => void): void {
-    this.uvarint(field * 8 + wireDelimited)
-    const start = this.length
+    const start = this.beginMessage(field)
     body()
+    this.endMessage(start)
+  }
+  /** Returns the offset of the message's fields. The caller writes them, and passes the offset to `endMessage`. */
+  beginMessage(field: number): number {
+    this.uvarint(field * 8 + wireDelimited)
+    // Room for the length, which takes one byte in most messages
+    this.u8(0)
+    return this.length
+  }
+  endMessage(start: number): void {
     const size = this.length - start
+    if (size < 0x80) {
+      this.bytes[start - 1] = size
+      return
+    }
 
-    // Moves the body forward by the size of its length prefix, and writes the prefix into the gap
-    let prefixBytes = 1
-    for (let n = size; n >= 0x80; n = Math.floor(n / 128)) prefixBytes++
-    this.reserve(prefixBytes)
-    this.bytes.copyWithin(start + prefixBytes, start, this.length)
-    this.length = start
+    // Moves the fields forward by the further bytes of the length, and writes the length into the gap
+    let furtherBytes = 0
+    for (let n = size; n >= 0x80; n = Math.floor(n / 128)) furtherBytes++
+    this.reserve(furtherBytes)
+    this.bytes.copyWithin(start + furtherBytes, start, this.length)
+    this.length = start - 1
     this.uvarint(size)
-    this.length = start + prefixBytes + size
+    this.length = start + furtherBytes + size
   }
   packedDoubles(field: number, values: ArrayLike<number>): void {
     if (values.length === 0) return

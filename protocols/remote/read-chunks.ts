@@ -13,8 +13,9 @@ import { appendAll } from '../../src/core/base/append-all.ts'
 import type { ByteWriter } from '../../src/core/base/bytes.ts'
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
-import { labelPairs, labelsEqual, labelsFrom, type Labels } from '../../src/core/model/labels.ts'
+import { labelsEqual, labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
+import { putLabels } from './read.ts'
 
 export const chunkedContentType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse'
 
@@ -33,6 +34,9 @@ export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ReadChun
 /** A series to which the next frame may add chunks. */
 type DecodedSeries = { labels: Labels; chunks: ReadChunk[] }
 
+/** The frame that is being encoded. It is reused, because a buffer for each series would cost more than the encoding. */
+const message = new ProtoWriter()
+
 /** Encodes one series as frames of about `bytesMax` each. `queryIndex` is the index of its query in the request. */
 export function encodeFrames(
   queryIndex: number,
@@ -40,20 +44,14 @@ export function encodeFrames(
   bytesMax: number,
   out: ByteWriter,
 ): void {
-  const message = new ProtoWriter(4096)
   let nextChunk = 0
   while (nextChunk < chunks.length) {
     message.length = 0
-    message.message(1, () => {
-      for (const [name, value] of labelPairs(labels)) {
-        message.message(1, () => {
-          message.string(1, name)
-          message.string(2, value)
-        })
-      }
-      do putChunk(message, chunks[nextChunk++]!)
-      while (nextChunk < chunks.length && message.length < bytesMax)
-    })
+    const start = message.beginMessage(1)
+    putLabels(message, labels)
+    do putChunk(message, chunks[nextChunk++]!)
+    while (nextChunk < chunks.length && message.length < bytesMax)
+    message.endMessage(start)
     message.int64(2, queryIndex)
 
     const bytes = message.written()
@@ -64,12 +62,12 @@ export function encodeFrames(
 }
 
 function putChunk(writer: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChunk): void {
-  writer.message(2, () => {
-    writer.int64(1, minTime)
-    writer.int64(2, maxTime)
-    writer.int64(3, encoding)
-    writer.data(4, bytes)
-  })
+  const start = writer.beginMessage(2)
+  writer.int64(1, minTime)
+  writer.int64(2, maxTime)
+  writer.int64(3, encoding)
+  writer.data(4, bytes)
+  writer.endMessage(start)
 }
 
 /**

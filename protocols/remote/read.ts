@@ -9,12 +9,13 @@
 // Numbers are protobuf field numbers, which the writers take as their first argument. * marks a repeated field.
 // Source: prometheus prompb/remote.proto, types.proto.
 import { PromhiveError } from '../../src/core/base/errors.ts'
+import type { Steps } from '../../src/core/base/steps.ts'
 import type { Histogram, Span } from '../../src/core/model/histogram.ts'
 import { compareLabels, labelsFrom, labelPairs, labelValue, type Labels } from '../../src/core/model/labels.ts'
 import type { Matcher, MatchKind } from '../../src/core/model/matcher.ts'
 import { isStale, staleHigh, staleLow, staleNaN } from '../../src/core/model/staleness.ts'
 import { fieldNumber, ProtoReader, ProtoWriter } from './protobuf.ts'
-import { encodeSnappy, unsnappy } from './snappy.ts'
+import { encodeSnappySteps, unsnappy } from './snappy.ts'
 
 /** The limit for a decompressed request. */
 export const readRequestBytesMax = 32 << 20
@@ -166,32 +167,56 @@ export type ReadSeries = Readonly<{
   histograms: readonly (Histogram | null)[] | null
 }>
 
+/** Adds the external labels to each series, and sorts the series. */
+export function sortedWithExternal<Series extends Readonly<{ labels: Labels }>>(
+  list: readonly Series[],
+  external: Labels,
+): Series[] {
+  const labelled =
+    external.length === 0 ? list : list.map((series) => ({ ...series, labels: withExternal(series.labels, external) }))
+  return labelled.toSorted((a, b) => compareLabels(a.labels, b.labels))
+}
+
+/** A step encodes series until it has written this much. */
+const encodedBytesPerStep = 32 << 10
+
 /** Encodes a compressed ReadResponse with a list of series per query. Adds external labels and sorts the series. */
-export function encodeReadResponse(results: readonly (readonly ReadSeries[])[], external: Labels): Uint8Array {
+export function* readResponseSteps(results: readonly (readonly ReadSeries[])[], external: Labels): Steps<Uint8Array> {
   const writer = new ProtoWriter(1 << 16)
+  let stepStart = 0
   for (const result of results) {
-    writer.message(1, () => {
-      const labelled = result.map((series) => ({ ...series, labels: withExternal(series.labels, external) }))
-      labelled.sort((a, b) => compareLabels(a.labels, b.labels))
-      for (const series of labelled) writer.message(1, () => putSeries(writer, series))
-    })
+    const resultStart = writer.beginMessage(1)
+    for (const series of sortedWithExternal(result, external)) {
+      const seriesStart = writer.beginMessage(1)
+      putSeries(writer, series)
+      writer.endMessage(seriesStart)
+      if (writer.length - stepStart < encodedBytesPerStep) continue
+      stepStart = writer.length
+      yield
+    }
+    writer.endMessage(resultStart)
   }
-  return encodeSnappy(writer.written())
+  return yield* encodeSnappySteps(writer.written())
+}
+
+/** Writes the field `labels`, which has the same number in TimeSeries and ChunkedSeries. */
+export function putLabels(writer: ProtoWriter, labels: Labels): void {
+  for (let i = 0; i < labels.length; i += 2) {
+    const start = writer.beginMessage(1)
+    writer.string(1, labels[i]!)
+    writer.string(2, labels[i + 1]!)
+    writer.endMessage(start)
+  }
 }
 
 function putSeries(writer: ProtoWriter, { labels, times, values, histograms }: ReadSeries): void {
-  for (const [name, value] of labelPairs(labels)) {
-    writer.message(1, () => {
-      writer.string(1, name)
-      writer.string(2, value)
-    })
-  }
+  putLabels(writer, labels)
   for (let i = 0; i < times.length; i++) {
     if (histograms !== null && histograms[i] !== null) continue
-    writer.message(2, () => {
-      putValue(writer, 1, values[i]!)
-      writer.int64(2, times[i]!)
-    })
+    const start = writer.beginMessage(2)
+    putValue(writer, 1, values[i]!)
+    writer.int64(2, times[i]!)
+    writer.endMessage(start)
   }
   if (histograms === null) return
   for (let i = 0; i < times.length; i++) {

@@ -11,6 +11,7 @@
 // memory for every result, and does not check that a block holds as many bytes as it claims.
 // test/unit/protocols/remote/snappy.test.ts compares the two.
 import { PromhiveError } from '../../src/core/base/errors.ts'
+import { finishSteps, type Steps } from '../../src/core/base/steps.ts'
 
 // The kinds of elements. A copy is named after the number of bytes that follow its tag.
 const literalKind = 0
@@ -216,18 +217,25 @@ const lastPositions = new Uint16Array(1 << tableBits)
  * The result has its own memory.
  */
 export function encodeSnappy(bytes: Uint8Array): Uint8Array {
-  // The reference encoder's bound for the size of its output
-  const encodedBytesMax = 32 + bytes.length + Math.ceil(bytes.length / 6)
-  if (encodedBytesMax > scratchBytesMax) return encodeInto(bytes, new Uint8Array(encodedBytesMax))
+  const roomBytes = encodedBytesMax(bytes)
+  if (roomBytes > scratchBytesMax) return finishSteps(encodeSnappySteps(bytes))
   // `scratch` is reused, because allocating zeroed memory for each block would take a tenth of the encoding time
-  if (encodedBytesMax > scratch.length) scratch = new Uint8Array(Math.min(scratchBytesMax, encodedBytesMax * 2))
-  return encodeInto(bytes, scratch).slice()
+  if (roomBytes > scratch.length) scratch = new Uint8Array(Math.min(scratchBytesMax, roomBytes * 2))
+  return finishSteps(encodeInto(bytes, scratch)).slice()
 }
+
+/** Like `encodeSnappy`, for blocks of many megabytes. */
+export function encodeSnappySteps(bytes: Uint8Array): Steps<Uint8Array> {
+  return encodeInto(bytes, new Uint8Array(encodedBytesMax(bytes)))
+}
+
+/** The reference encoder's bound for the size of its output. */
+const encodedBytesMax = ({ length }: Uint8Array): number => 32 + length + Math.ceil(length / 6)
 
 const scratchBytesMax = 1 << 20
 let scratch = new Uint8Array(0)
 
-function encodeInto(bytes: Uint8Array, out: Uint8Array): Uint8Array {
+function* encodeInto(bytes: Uint8Array, out: Uint8Array): Steps<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   let d = 0
   // The uncompressed length, as a uvarint
@@ -238,6 +246,7 @@ function encodeInto(bytes: Uint8Array, out: Uint8Array): Uint8Array {
   }
   out[d++] = remaining
   for (let from = 0; from < bytes.length; from += fragmentBytes) {
+    if (from > 0) yield
     d = encodeFragment(bytes, view, from, Math.min(bytes.length, from + fragmentBytes), out, d)
   }
   return out.subarray(0, d)

@@ -24,7 +24,7 @@ import { afterMissingSample, incompleteInput, type IncompleteInput } from './rec
 import { recordSamples } from './recording-rule.ts'
 import { failuresOf, limitProblems, openRules, statusOf, type Rule, type RuleFailure } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
-import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { RuleGroupStatus, RuleSelection } from '../../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
 import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
@@ -560,7 +560,8 @@ export class GroupState {
     return this.isDormant ? [] : failuresOf(this.options, this.#rules)
   }
 
-  status(): RuleGroupStatus {
+  status({ onlyAlerts = false }: RuleSelection = {}): RuleGroupStatus {
+    const hasAlerts = ({ alerting }: Rule): boolean => alerting !== null && alerting.active.size > 0
     const { name, file, limit, owner, saved } = this.options
     const pausedUntilMs = this.#environment.pausedUntilMs?.(this.options) ?? 0
     const warmUpUntilMs = this.#warmUp.untilMs()
@@ -575,7 +576,7 @@ export class GroupState {
       ...(warmUpUntilMs > 0 && { warmUpUntilMs }),
       ...(owner !== undefined && { owner }),
       ...(saved !== undefined && { saved }),
-      rules: this.#rules.map(statusOf),
+      rules: (onlyAlerts ? this.#rules.filter(hasAlerts) : this.#rules).map(statusOf),
     }
   }
 }

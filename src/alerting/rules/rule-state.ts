@@ -201,21 +201,19 @@ export function failuresOf(group: RuleGroup, rules: readonly Rule[]): RuleFailur
 }
 
 export function statusOf(rule: Rule): RuleStatus {
-  const common = {
-    name: rule.options.name,
-    query: rule.query,
-    labels: rule.shownLabels,
-    health: rule.health,
-    lastError: rule.lastError,
-    evaluationMs: rule.evaluationMs,
-    lastEvaluationMs: rule.lastEvaluationMs,
-    ...(rule.options.origin !== undefined && { isBuiltIn: true as const }),
-  }
+  const status = rule.alerting === null ? recordingStatusOf(rule) : alertingStatusOf(rule, rule.alerting)
+  return rule.options.origin === undefined ? status : { ...status, isBuiltIn: true }
+}
 
-  const { alerting } = rule
-  const showsMetadata = rule.metadata !== null && derivesMetadata(rule.metadataRule)
-  if (alerting === null) return { kind: 'recording', ...common, ...(showsMetadata && { metadata: rule.metadata! }) }
+// The next two functions repeat their common fields, because spreading them takes most of the time of a request
+function recordingStatusOf(rule: Rule): RuleStatus {
+  const { options, query, shownLabels: labels, health, lastError, evaluationMs, lastEvaluationMs, metadata } = rule
+  const { name } = options
+  const status = { kind: 'recording', name, query, labels, health, lastError, evaluationMs, lastEvaluationMs } as const
+  return metadata !== null && derivesMetadata(rule.metadataRule) ? { ...status, metadata } : status
+}
 
+function alertingStatusOf(rule: Rule, alerting: NonNullable<Rule['alerting']>): RuleStatus {
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue
@@ -226,7 +224,13 @@ export function statusOf(rule: Rule): RuleStatus {
   const wasEvaluated = rule.lastEvaluationMs !== 0
   return {
     kind: 'alerting',
-    ...common,
+    name: rule.options.name,
+    query: rule.query,
+    labels: rule.shownLabels,
+    health: rule.health,
+    lastError: rule.lastError,
+    evaluationMs: rule.evaluationMs,
+    lastEvaluationMs: rule.lastEvaluationMs,
     state: wasEvaluated || alerts.length > 0 ? alerting.state() : 'unknown',
     holdMs: alerting.options.forMs,
     keepFiringMs: alerting.options.keepFiringForMs,

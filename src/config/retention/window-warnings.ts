@@ -1,6 +1,7 @@
 // Warns of retention rules that remove samples which a recording or alerting rule still reads. The recording or
 // alerting rule would not fail, but silently compute its result from a shorter window.
 import type { RuleGroup } from '../../alerting/rules/options.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelPairs } from '../../core/model/labels.ts'
 import { equals, type Matcher } from '../../core/model/matcher.ts'
@@ -20,11 +21,11 @@ type ReadingRule = Readonly<{ name: string; reachMs: number }>
  * At most one warning for each retention rule. Compares selectors instead of stored series, so that the warning comes
  * before any sample is lost.
  */
-export function shortWindowWarnings(
+export function* shortWindowWarnings(
   rules: readonly RetentionRule[],
   groups: readonly RuleGroup[],
   features: PromqlFeatures,
-): string[] {
+): Steps<string[]> {
   if (rules.length === 0) return []
   // For each retention rule: the recording and alerting rules that read further back than it keeps
   const readersByRule = rules.map((): ReadingRule[] => [])
@@ -32,6 +33,7 @@ export function shortWindowWarnings(
     // A tenant's group reads only the series that have the labels of its `owner`
     const ownerMatchers = Array.from(labelPairs(group.owner ?? []), ([name, value]) => equals(name, value))
     for (const { name, expr: text } of group.rules) {
+      yield
       const { expr } = parseExpr(text, features)
       if (expr === null) continue
       for (const { matchers, reachMs } of windowsOf(expr, group.queryOffsetMs ?? 0)) {

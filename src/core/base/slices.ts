@@ -41,6 +41,11 @@ export async function takeSlices<T>(
   }
 }
 
+/** Like `takeSlices`, for work that is never cancelled. */
+export async function inSlices<T>(steps: Steps<T>, clock: SliceClock): Promise<T> {
+  return (await takeSlices(steps, clock))!.value
+}
+
 /**
  * Runs work in slices. The first slice runs at once. Work that needs more is queued and finished one task at a time,
  * because concurrent tasks would add up both their slices and their memory.

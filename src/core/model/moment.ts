@@ -69,10 +69,16 @@ export function printMoment({ ms, nanos, offsetMinutes }: Moment): string {
   const second = Math.floor(msOfDay / 1000) % 60
   const time = `${twoDigits(hour)}:${twoDigits(minute)}:${twoDigits(second)}`
 
-  const fractionNanos = (msOfDay % 1000) * 1e6 + nanos
-  const fractionDigits = String(fractionNanos).padStart(9, '0').replace(/0+$/, '')
-  const fraction = fractionDigits === '' ? '' : `.${fractionDigits}`
+  const fraction = printFraction((msOfDay % 1000) * 1e6 + nanos)
   return `${date}T${time}${fraction}${printZone(offsetMinutes)}`
+}
+
+function printFraction(nanos: number): string {
+  if (nanos === 0) return ''
+  let digitCount = 9
+  let digits = nanos
+  for (; digits % 10 === 0; digitCount--) digits /= 10
+  return `.${String(digits).padStart(digitCount, '0')}`
 }
 
 function printZone(offsetMinutes: number): string {
@@ -83,5 +89,5 @@ function printZone(offsetMinutes: number): string {
 }
 
 function twoDigits(value: number): string {
-  return String(value).padStart(2, '0')
+  return value < 10 ? `0${value}` : String(value)
 }

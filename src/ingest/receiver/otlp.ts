@@ -6,7 +6,7 @@ import { limits } from '../../core/base/limits.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
-import { takeSlice, type SliceClock } from '../../core/base/slices.ts'
+import { inSlices, takeSlice, type SliceClock } from '../../core/base/slices.ts'
 import { noteWork } from '../../core/base/thread/work.ts'
 import type { Appender } from '../../core/model/appender.ts'
 import type { Scope } from '../../core/model/scope.ts'
@@ -15,7 +15,7 @@ import type { WrittenMetadata } from '../../../protocols/remote/written-metadata
 import { DeltaStreams } from '../../../protocols/otlp/delta-streams.ts'
 import { otlpTypes, type OtlpOutcome } from '../../../protocols/otlp/response.ts'
 import { OtlpDecoder, type OtlpOptions } from '../../../protocols/otlp/decoder.ts'
-import { protobufOfJson } from '../../../protocols/otlp/json.ts'
+import { protobufStepsOfJson } from '../../../protocols/otlp/json.ts'
 
 export type OtlpReceiverDependencies = Readonly<{
   appender: Appender
@@ -100,12 +100,12 @@ export class OtlpReceiver {
     try {
       // Throws UNAVAILABLE if the storage is behind.
       this.#deps.appender.admit?.()
-      const bytes = contentType === json ? protobufOfJson(body) : body
+      const { clock } = this.#deps
+      const bytes = contentType === json ? await inSlices(protobufStepsOfJson(body), clock) : body
       const decoder = this.#currentDecoder()
       decoder.restrictTo(scope)
 
       // Decodes in slices of time, between which other work can run.
-      const { clock } = this.#deps
       const steps = decoder.steps(bytes, clock.nowMs())
       while (takeSlice(steps, clock) === null) await clock.sleep(0)
 

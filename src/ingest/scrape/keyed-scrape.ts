@@ -12,6 +12,7 @@ import { unpooled } from '../../core/model/bucket-pool.ts'
 import { counterReset, type Histogram } from '../../core/model/histogram.ts'
 import { checkHistogram } from '../../core/model/histogram-check.ts'
 import { labelValue } from '../../core/model/labels.ts'
+import { sha256Hex } from '../../core/base/digests.ts'
 import type { MetricType } from '../../core/model/metadata.ts'
 import { staleNaN } from '../../core/model/staleness.ts'
 import type { ExpositionCursor } from '../../../protocols/exposition/cursor.ts'
@@ -35,6 +36,7 @@ import {
   type ScrapeCounts,
   type SeriesCache,
 } from './series-cache.ts'
+import { sharedMetadata } from './shared-metadata.ts'
 
 export type KeyedRules = Readonly<{
   honorTimestamps: boolean
@@ -118,6 +120,8 @@ export class KeyedScrape implements SeriesCache {
   readonly #series = new KeyedSeries<ExtraState>()
   readonly #hasExtras: boolean
   readonly #families = new Map<string, Family>()
+  /** Identifies the metadata in `#families`; null after a change, until it is requested. */
+  #metadataDigest: string | null = null
   /** The name and type in the last `# TYPE` that was read. */
   readonly #currentFamily = { name: '', type: 'unknown' as MetricType }
   #scrapeNumber = 0
@@ -211,7 +215,9 @@ export class KeyedScrape implements SeriesCache {
 
     for (const extra of extras) extra.startTimeMs = extra.pendingStartTimeMs
     this.#families.forEach(({ lastScrape }, name) => {
-      if (this.#scrapeNumber - lastScrape > metadataScrapesMax) this.#families.delete(name)
+      if (this.#scrapeNumber - lastScrape <= metadataScrapesMax) return
+      this.#families.delete(name)
+      this.#metadataDigest = null
     })
     this.#isLive = true
     this.#countedHashes = noHashes
@@ -264,6 +270,7 @@ export class KeyedScrape implements SeriesCache {
   release(): void {
     this.#releaseWhere(() => true)
     this.#families.clear()
+    this.#metadataDigest = null
     this.#isLive = false
   }
 
@@ -272,8 +279,10 @@ export class KeyedScrape implements SeriesCache {
       const described = this.#series.extras.flatMap(({ metadata }) => metadata ?? [])
       return [...new Map(described.map((metadata) => [metadata.family, metadata])).values()]
     }
-    const families = Array.from(this.#families, ([family, { type, help, unit }]) => ({ family, type, help, unit }))
-    return this.#sampleLabels.storedNames?.apply(families) ?? families
+    const read = (): FamilyMetadata[] =>
+      Array.from(this.#families, ([family, { type, help, unit }]) => ({ family, type, help, unit }))
+    this.#metadataDigest ??= sha256Hex(JSON.stringify(read()))
+    return sharedMetadata(this.#metadataDigest, this.#sampleLabels.storedNames, read)
   }
 
   metadataSize(): MetadataSize {
@@ -441,8 +450,14 @@ export class KeyedScrape implements SeriesCache {
     if (family === undefined) {
       family = { type: 'unknown', help: '', unit: '', lastScrape: this.#scrapeNumber }
       this.#families.set(name, family)
+      this.#metadataDigest = null
     }
     family.lastScrape = this.#scrapeNumber
+    const isChanged =
+      (type ?? family.type) !== family.type ||
+      (help ?? family.help) !== family.help ||
+      (unit ?? family.unit) !== family.unit
+    if (isChanged) this.#metadataDigest = null
 
     if (type !== undefined) {
       this.#currentFamily.name = name

@@ -55,27 +55,12 @@ export function metadataLines(layout: FlatLayout): Uint8Array {
 /** The result of `metadataLines`, and the format of the response that it is from. */
 export type MetadataLines = Readonly<{ bytes: Uint8Array; dialect: Dialect }>
 
-/** Equal for all layouts with the same metadata. Targets choose the lines, so the digest must resist collisions. */
-export function metadataDigest(layout: Layout, dialect: Dialect): string {
+/** Equal for all arguments for which `readMetadata` has the same result. */
+export function metadataDigest(layout: Layout, dialect: Dialect, newerLines: MetadataLines | null): string {
   const lines = new ByteWriter(layout.bytes)
   layout.forEachText((line) => lines.part(line, 0, line.length))
-  return dialect + sha256Hex(lines.written())
-}
-
-/** The number of different results that `sharedMetadata` keeps. Most servers have fewer kinds of targets. */
-const sharedResultsMax = 256
-/** The oldest first. The garbage collector may take the results, because requests for them are rare. */
-const sharedResults = new Map<string, WeakRef<readonly FamilyMetadata[]>>()
-
-/** Like `readMetadata`, but targets with the same `metadataDigest` get the same list, which is read only once. */
-export function sharedMetadata(layout: Layout, dialect: Dialect, digest: string): readonly FamilyMetadata[] {
-  const known = sharedResults.get(digest)?.deref()
-  if (known !== undefined) return known
-
-  const families = readMetadata(layout, dialect, null)
-  sharedResults.set(digest, new WeakRef(families))
-  if (sharedResults.size > sharedResultsMax) sharedResults.delete(sharedResults.keys().next().value!)
-  return families
+  const digest = dialect + sha256Hex(lines.written())
+  return newerLines === null ? digest : digest + newerLines.dialect + sha256Hex(newerLines.bytes)
 }
 
 /** @param newerLines lines that replace those of the layout. */

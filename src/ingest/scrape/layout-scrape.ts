@@ -16,14 +16,7 @@ import { emptyLayout, type Layout } from './layout.ts'
 import { aligned, readAligned } from './layout-aligned.ts'
 import { readChanged } from './layout-changes.ts'
 import { LayoutScan, type LayoutRules } from './layout-scan.ts'
-import {
-  measureMetadata,
-  metadataDigest,
-  metadataLines,
-  readMetadata,
-  sharedMetadata,
-  type MetadataLines,
-} from './layout-metadata.ts'
+import { measureMetadata, metadataDigest, metadataLines, readMetadata, type MetadataLines } from './layout-metadata.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import {
   noMetadata,
@@ -32,6 +25,7 @@ import {
   type ScrapeCounts,
   type SeriesCache,
 } from './series-cache.ts'
+import { sharedMetadata } from './shared-metadata.ts'
 import { mergeHashes } from './sorted-hashes.ts'
 
 const noBytes = new Uint8Array(0)
@@ -97,11 +91,15 @@ export class LayoutScrape implements SeriesCache {
 
       hasSucceeded = true
       this.#isLive = true
+      if (this.#failedMetadata !== null || dialect !== this.#layoutDialect) this.#metadataDigest = null
       this.#layoutDialect = dialect
       this.#countedHashes = noHashes
       this.#failedMetadata = null
     } catch (thrown) {
-      if (isChanged) this.#failedMetadata = { bytes: metadataLines(scratch.newLayout), dialect }
+      if (isChanged) {
+        this.#failedMetadata = { bytes: metadataLines(scratch.newLayout), dialect }
+        this.#metadataDigest = null
+      }
       // Remembers the new series that this failed scrape has opened and counted.
       if (scan.added > 0)
         this.#countedHashes = mergeHashes(this.#countedHashes, scratch.newSeriesIndex.hashesBefore(scan.openedEnd))
@@ -178,13 +176,9 @@ export class LayoutScrape implements SeriesCache {
   }
 
   metadata(): readonly FamilyMetadata[] {
-    this.#metadataDigest ??= metadataDigest(this.#layout, this.#layoutDialect)
-    const families =
-      this.#failedMetadata === null
-        ? sharedMetadata(this.#layout, this.#layoutDialect, this.#metadataDigest)
-        : readMetadata(this.#layout, this.#layoutDialect, this.#failedMetadata)
-    // `storedNames` renames families as metric relabelling has renamed their series. It is null without rules.
-    return this.#labels.storedNames?.apply(families) ?? families
+    const source = [this.#layout, this.#layoutDialect, this.#failedMetadata] as const
+    this.#metadataDigest ??= metadataDigest(...source)
+    return sharedMetadata(this.#metadataDigest, this.#labels.storedNames, () => readMetadata(...source))
   }
 
   metadataSize(): MetadataSize {

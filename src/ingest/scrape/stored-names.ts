@@ -1,4 +1,5 @@
 // Finds the names under which metadata is reported, because metric_relabel_configs may rename or drop metrics.
+import { sha256Hex } from '../../core/base/digests.ts'
 import type { FamilyMetadata } from './series-cache.ts'
 
 /** What the names of series may have in addition to the name of their family. */
@@ -14,19 +15,30 @@ export class StoredNames {
    * Nearly all have a single one, for which a set would take 200 bytes more in every target.
    */
   readonly #stored = new Map<string, Set<string> | string | null>()
+  #digest: string | null = null
 
   /** To be called for each new series. `stored` is null if it was dropped. */
   note(exposed: string, stored: string | null): void {
     const names = this.#stored.get(exposed)
+    const isKnown = names === stored || (stored !== null && names instanceof Set && names.has(stored))
+    if (isKnown) return
     if (names === undefined && this.#stored.size >= exposedNamesMax) return
     if (names === undefined || names === null) {
       this.#stored.set(exposed, stored)
+      this.#digest = null
       return
     }
 
-    if (stored === null || stored === names) return
+    if (stored === null) return
+    this.#digest = null
     if (typeof names === 'string') this.#stored.set(exposed, new Set([names, stored]))
     else if (names.size < storedNamesMax) names.add(stored)
+  }
+
+  /** Equal for targets whose names are changed in the same way. */
+  digest(): string {
+    const entry = ([exposed, names]: [string, unknown]): unknown => [exposed, names instanceof Set ? [...names] : names]
+    return (this.#digest ??= sha256Hex(JSON.stringify(Array.from(this.#stored, entry))))
   }
 
   /** Renames families. A family without known series is not changed. */

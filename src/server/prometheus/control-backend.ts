@@ -1,5 +1,4 @@
 // Answers the API's requests about targets and rules, by asking the actors that own them.
-import { parse, stringify } from 'yaml'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { DumpMap, printYaml } from '../../core/schema/dump.ts'
 import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
@@ -39,8 +38,8 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
   const actualFile = ({ name, file }: RuleGroupAddress): string =>
     deps.loaded().groups.find((group) => group.name === name && shownFile(group) === file)?.file ?? file
   return {
-    groups: async (warnings) => {
-      const running = await deps.request(channels.ruleGroups, null, warnings)
+    groups: async (warnings, selection) => {
+      const running = await deps.request(channels.ruleGroups, selection ?? null, warnings)
       // A group that moves to another node runs nowhere for some seconds, although its alerts still fire
       if (warnings?.size === 0 && lacksGroups(running, deps.loaded().groups))
         warnings.add(
@@ -106,7 +105,7 @@ export function targetsBackend({ request, loaded, clock, metadata, isHive }: Con
       const job = printedJob(loaded().config.yaml, pool)
       if (job === undefined)
         throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
-      return stringify(job)
+      return job
     },
     relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
     removed: async (instances) => recentlyRemoved(instances, loaded().config.file, clock.nowMs()),
@@ -122,8 +121,8 @@ export function targetsBackend({ request, loaded, clock, metadata, isHive }: Con
   }
 }
 
-/** Parses only one job of a printed configuration, which may have thousands. */
-function printedJob(yaml: string, name: string): unknown {
+/** Cuts one job out of a printed configuration, which may have thousands. */
+function printedJob(yaml: string, name: string): string | undefined {
   // The text `- job_name: NAME`, with its line break
   const nameLines = printYaml([new DumpMap([['job_name', name]])])
   // A long name is wrapped onto lines that have more indentation than the job's fields
@@ -132,8 +131,6 @@ function printedJob(yaml: string, name: string): unknown {
 
   const unindentedItems = yaml.split(/\n(?=\S)/)
   const jobText = unindentedItems.find((item) => item.startsWith(nameLines) && !hasLongerName(item))
-  if (jobText === undefined) return undefined
-
-  const [job] = parse(`${jobText}\n`) as unknown[]
-  return job
+  // Turns the item of the list into a document
+  return jobText && `${jobText.replace(/\n$/, '').replace(/(^|\n)[- ] /g, '$1')}\n`
 }

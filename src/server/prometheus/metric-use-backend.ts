@@ -8,6 +8,8 @@ import type { MetricUseData, UnusedMetric, UnusedMetricsData } from '../../../pr
 import type { RuleGroup, RuleOptions } from '../../alerting/rules/options.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
+import { inSlices } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { compareText, metricNameLabel } from '../../core/model/labels.ts'
@@ -179,11 +181,18 @@ export class MetricUseReports {
     return new Set(this.#rules().flatMap(({ kind, name }) => (kind === 'record' ? [name] : [])))
   }
 
-  async #ruleReaders(read: Read): Promise<RuleReaders> {
-    const selectors = this.#rules().flatMap((rule) => {
+  *#ruleSelectors(): Steps<Readonly<{ rule: string; matchers: readonly Matcher[] }>[]> {
+    const selectors = []
+    for (const rule of this.#rules()) {
       const ruleSelectors = [...this.#deps.language.selectorsOf(rule.expr), ...templateSelectors(rule)]
-      return ruleSelectors.filter(isSelective).map((matchers) => ({ rule: rule.name, matchers }))
-    })
+      for (const matchers of ruleSelectors.filter(isSelective)) selectors.push({ rule: rule.name, matchers })
+      yield
+    }
+    return selectors
+  }
+
+  async #ruleReaders(read: Read): Promise<RuleReaders> {
+    const selectors = await inSlices(this.#ruleSelectors(), this.#deps.clock)
     const tests = await this.#nameTests(
       selectors.map(({ matchers }) => matchers),
       read,

@@ -278,7 +278,7 @@ export class Roles {
     control.handle(channels.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
     control.handle(channels.metadata, (metric) => scrapes.metadata(metric))
     control.handle(channels.jobMetadata, async (metric) => metadataOfJobs(await scrapes.metadata(metric)))
-    control.handle(channels.ruleGroups, () => rules.groups())
+    control.handle(channels.ruleGroups, (selection) => rules.groups(selection ?? {}))
     control.handle(channels.alertmanagers, () => notifier.alertmanagers())
 
     // Orders from users

@@ -5,7 +5,7 @@
 import type { PartialResponse } from '../../../protocols/http/prometheus-responses.ts'
 import { federationPartSteps } from '../../../protocols/exposition/federation.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
-import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
+import { inSlices, type SliceClock } from '../../core/base/slices.ts'
 import { sortSteps, type Steps } from '../../core/base/steps.ts'
 import { compareLabels, compareText } from '../../core/model/labels.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
@@ -27,13 +27,12 @@ const pageBytes = 16 << 10
 const itemsPerStep = 1_024
 
 export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<SeriesBackend, 'reserving'> {
-  const inSlices = async <T>(steps: Steps<T>): Promise<T> => (await takeSlices(steps, clock))!.value
   const scopedSource = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
   // The values of the label `name` or, for null, the names of all labels
   const labelTexts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
     readWithWarnings(query, signal, async (read) => {
       const unsorted = await scopedSource(query).labelTexts(name, query, read)
-      return inSlices(sortedUnique(unsorted, compareText))
+      return inSlices(sortedUnique(unsorted, compareText), clock)
     })
 
   return {
@@ -62,9 +61,9 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
       if (kind === 'series') {
         const labelSets = await readWithWarnings(query, signal, async (read) => {
           const unsorted = await scopedSource(query).series(query, read)
-          return inSlices(sortedUnique(unsorted, compareLabels))
+          return inSlices(sortedUnique(unsorted, compareLabels), clock)
         })
-        await inSlices(writeLabelSets(labelSets.values, limit, json))
+        await inSlices(writeLabelSets(labelSets.values, limit, json), clock)
         return toResponse(labelSets)
       }
 
@@ -87,7 +86,7 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
 
         const samples = mergeLatest(await source.latest(query, read))
         const reserve = (bytes: number): void => reservationOf(signal)?.reserve(bytes)
-        return [await inSlices(federationPartSteps(samples, query.format, reserve))]
+        return [await inSlices(federationPartSteps(samples, query.format, reserve), clock)]
       }),
     async samples(query, signal) {
       const { values } = await readWithWarnings(strictByDefault(query), signal, (read) =>

@@ -1,6 +1,7 @@
 // Gives the reports of disk usage and retention (the web page "Storage") access to the running server.
 import type { Loaded } from '../../config/loaded.ts'
 import { shortWindowWarnings } from '../../config/retention/window-warnings.ts'
+import { inSlices } from '../../core/base/slices.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { RetentionRule } from '../../core/model/retention-rules.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -29,15 +30,13 @@ export function usageReports(deps: StorageBackendDependencies, series: SeriesBac
 
   // Warns of alerting and recording rules that read further back than the given retention rules keep samples. This
   // parses all expressions, and the page polls. So the result for the configured retention rules is cached
-  const cachedWarnings = new WeakMap<Loaded, readonly string[]>()
-  function windowWarnings(rules: readonly RetentionRule[]): readonly string[] {
+  const cachedWarnings = new WeakMap<Loaded, Promise<readonly string[]>>()
+  function windowWarnings(rules: readonly RetentionRule[]): Promise<readonly string[]> {
     const configuration = loaded()
-    const computeWarnings = (): readonly string[] => shortWindowWarnings(rules, configuration.groups, settings.promql)
+    const computeWarnings = (): Promise<readonly string[]> =>
+      inSlices(shortWindowWarnings(rules, configuration.groups, settings.promql), clock)
     const areConfiguredRules = rules === configuration.retention?.rules
-    if (!areConfiguredRules) return computeWarnings()
-
-    if (!cachedWarnings.has(configuration)) cachedWarnings.set(configuration, computeWarnings())
-    return cachedWarnings.get(configuration)!
+    return areConfiguredRules ? cachedWarnings.getOrInsertComputed(configuration, computeWarnings) : computeWarnings()
   }
 
   // Whether a selector matches any local series. In doubt it returns true

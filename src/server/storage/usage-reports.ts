@@ -18,7 +18,7 @@ import { parseRetentionRules } from '../../config/retention/rules-file.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { Serial } from '../../core/base/serial.ts'
-import { takeSlices } from '../../core/base/slices.ts'
+import { inSlices } from '../../core/base/slices.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { matchersKey, type Matcher } from '../../core/model/matcher.ts'
 import { checkPatterns } from '../../core/model/matching.ts'
@@ -60,7 +60,7 @@ export type UsageDependencies = Readonly<{
   /** The warnings from the last load of --storage.retention.file. */
   fileWarnings: () => readonly string[]
   /** Warns of retention rules that are shorter than the windows of recording and alerting rules. */
-  windowWarnings: (rules: readonly RetentionRule[]) => readonly string[]
+  windowWarnings: (rules: readonly RetentionRule[]) => Promise<readonly string[]>
   hasSeries: (matchers: readonly Matcher[], signal: Cancellation, sinceMs?: number) => Promise<boolean>
 }>
 
@@ -247,7 +247,7 @@ export class UsageReports {
     }
     const idle = await idleRuleWarnings(rules, stored, sources)
     const silent = await silentRuleWarnings(rules, { stored, nowMs: facts.nowMs }, sources)
-    return [...idle, ...silent, ...windowWarnings(rules)]
+    return [...idle, ...silent, ...(await windowWarnings(rules))]
   }
 
   /** Measures the stored series, grouped by the first of these rules that matches them. */
@@ -271,7 +271,7 @@ export class UsageReports {
     const stored = await this.#measureByRule(policy.rules)
     const { blocks, headBytes, headFromMs } = await this.#workerUsage()
     const denseBlocks = new Set(blocks.filter(({ isDense }) => isDense).map(({ ulid }) => ulid))
-    const directory = (await takeSlices(measureDirectory(disk, dataDirectory, denseBlocks), clock))!.value
+    const directory = await inSlices(measureDirectory(disk, dataDirectory, denseBlocks), clock)
     const space = disk.space(dataDirectory)
 
     const options = storage.settings.blocks

@@ -7,6 +7,14 @@ import { reservationOf } from '../../core/base/query-memory/reservation.ts'
 import { unpackLabels } from '../../core/model/packed-labels.ts'
 import { Gaps } from '../shards/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../shards/shared/operations.ts'
+import {
+  chunksPacking,
+  exemplarsPacking,
+  samplesPacking,
+  unpacked,
+  type Packed,
+  type Packing,
+} from '../shards/shared/packed-reads.ts'
 import type { LeavesRequest, QueryRequest } from '../shards/shared/query-protocol.ts'
 import type { Queryable, Read } from './queryable.ts'
 import type { StorageWorkers } from '../shards/main/workers.ts'
@@ -32,6 +40,15 @@ export function shardsQueryable({
     read: Read,
   ): Promise<A[]> =>
     requestAll(operation, request, new Gaps({ startMs: request.startMs, isOfRule: read.isOfRule }), read)
+  const readPacked = async <Q extends Readonly<{ startMs: number }>, Series, P extends Packed>(
+    operation: Operation<Q, readonly Series[]>,
+    packing: Packing<Series, P>,
+    request: Q,
+    read: Read,
+  ): Promise<(readonly Series[])[]> => {
+    const responses = await readRange(operation, { ...request, mayPack: true }, read)
+    return responses.map((response) => unpacked(response, packing))
+  }
 
   const isSingleServer = holders === workers
   const directReads = isSingleServer ? loneReads(workers) : replicaReads(workers, holders)
@@ -40,9 +57,9 @@ export function shardsQueryable({
     latest: (request, read) => readRange(operations.latest, request, read),
     federate: (request, read) => readRange(operations.federate, request, read),
     lastFloats: (request, read) => readRange(operations.lastFloats, request, read),
-    samples: (request, read) => readRange(operations.samples, request, read),
-    chunks: (request, read) => readRange(operations.chunks, request, read),
-    exemplars: (request, read) => readRange(operations.exemplars, request, read),
+    samples: (request, read) => readPacked(operations.samples, samplesPacking, request, read),
+    chunks: (request, read) => readPacked(operations.chunks, chunksPacking, request, read),
+    exemplars: (request, read) => readPacked(operations.exemplars, exemplarsPacking, request, read),
     // The fast path, on which a single worker with all shards answers a whole request
     direct() {
       if (workers.count !== 1) return null

@@ -4,7 +4,8 @@ import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { onTestFinished } from 'vitest'
-import { decodeReadRequest, encodeReadResponse } from '../../../protocols/remote/read.ts'
+import { decodeReadRequest, readResponseSteps } from '../../../protocols/remote/read.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 import { labelsFromObject } from '../../../src/core/model/labels.ts'
 import type { Matcher } from '../../../src/core/model/matcher.ts'
 import { compileMatcher } from '../../../src/core/model/matching.ts'
@@ -113,6 +114,6 @@ export class MockSource {
       })),
     )
     const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' }
-    return response.writeHead(200, headers).end(encodeReadResponse(results, []))
+    return response.writeHead(200, headers).end(finishSteps(readResponseSteps(results, [])))
   }
 }

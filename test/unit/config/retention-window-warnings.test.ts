@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest'
 import { shortWindowWarnings } from '../../../src/config/retention/window-warnings.ts'
+import { finishSteps } from '../../../src/core/base/steps.ts'
 import { promqlFeatures } from '../../../src/promql/features.ts'
 import { rulesOf } from '../../support/storage/retention-rules.ts'
 
 const { rules } = rulesOf({ '{__name__=~"slo:.*"}': '2y', '{job="dev"}': '3d', '': '30d' })
 const warningsOf = (expr: string, group = {}) =>
-  shortWindowWarnings(rules, [{ rules: [{ name: 'r', expr }], ...group }], promqlFeatures([]))
+  finishSteps(shortWindowWarnings(rules, [{ rules: [{ name: 'r', expr }], ...group }], promqlFeatures([])))
 
 it.each([
   ['rate(x[3d])', []],

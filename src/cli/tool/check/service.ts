@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../../core/base/errors.ts'
+import { finishSteps } from '../../../core/base/steps.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
 import { namedPaths } from '../../../config/node/named-paths.ts'
@@ -132,7 +133,10 @@ async function checkFiles(
   for (const problem of targetProblems) io.printError(`FAILED: ${problem}`)
   if (isStrict && targetProblems.length === 0) printWarnings(unmarkedCheckWarnings(loaded.config, io), io)
   if (loaded.retention !== undefined)
-    report(loaded.retention.file, shortWindowWarnings(loaded.retention.rules, loaded.groups, settings.promql))
+    report(
+      loaded.retention.file,
+      finishSteps(shortWindowWarnings(loaded.retention.rules, loaded.groups, settings.promql)),
+    )
   for (const file of distinctPaths(flags['alertmanager.config.file'])) {
     const config = checkAlertmanagerFiles(flags, source)
     const { warnings, unknownZones, variables } = config

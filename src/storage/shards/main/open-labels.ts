@@ -3,7 +3,7 @@
 // applied, and the records that are not durable yet have the others.
 import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
 import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
-import { takeSlices } from '../../../core/base/slices.ts'
+import { inSlices } from '../../../core/base/slices.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { AckTracker } from './ack-tracker.ts'
 import type { ShardOutbox } from './shard-outbox.ts'
@@ -37,7 +37,7 @@ export async function readOpenLabels(
     records = await applied(shard)
   } else {
     const steps = openSeries.recordsBefore(Infinity, recordBytesMax, clock.nowMs())
-    records = (await takeSlices(steps, clock))!.value
+    records = await inSlices(steps, clock)
   }
 
   const read = (announcements: Uint8Array): void =>

@@ -78,8 +78,11 @@ export type LatestResponse = Readonly<{
 }>
 export type FederationRequest = SelectRequest & Readonly<{ format: FederationFormat }>
 export type RangeRequest = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
+/** `mayPack` allows the response in the form of packed-reads.ts. */
+type Packable = Readonly<{ mayPack?: boolean }>
 /** The request fails with TOO_LARGE if more than `samplesMax` samples match. Infinity means no limit. */
 export type SamplesRequest = RangeRequest &
+  Packable &
   Readonly<{
     samplesMax: number
     /** Set when the server reads for itself, such as to rebuild a log. The metrics then do not count as used. */
@@ -98,7 +101,7 @@ export type SeriesColumns = Readonly<{
   runs?: Readonly<{ lastTimes: Float64Array; counts: Float64Array }>
 }>
 /** `bytesMax` 0 = no limit. */
-export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>
+export type ChunksRequest = RangeRequest & Packable & Readonly<{ bytesMax: number }>
 export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
 export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: readonly Exemplar[] }>
 
@@ -212,7 +215,7 @@ export const operations = {
   /** Like `samples`, in the form of packed-samples.ts. */
   packedSamples: operation<SamplesRequest, readonly Uint8Array[]>('packedSamples'),
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
-  exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
+  exemplars: operation<SelectRequest & Packable, readonly SeriesWithExemplars[]>('exemplars'),
 
   /**
    * The worker's statistics. The request's fields ask for optional parts of `WorkerStatus`, which explains them. A

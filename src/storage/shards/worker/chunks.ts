@@ -7,17 +7,21 @@ import type { Steps } from '../../../core/base/steps.ts'
 import { encodeChunks } from '../../tsdb/chunks/encode.ts'
 import { storedSeries } from './readable-series.ts'
 import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
+import { chunksPacking, packedIfAllowed } from '../shared/packed-reads.ts'
 import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
 import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 
 /** The read checks for cancellation, and may pause, once in this many series. */
 const seriesPerCheck = 32
+/** The estimated memory of a series or a chunk, without its labels and data. */
+const overheadBytes = 320
 
 export function* chunksOf(
   state: WorkerState,
-  { matchers, startMs, endMs, bytesMax }: ChunksRequest,
+  request: ChunksRequest,
   context: RequestContext,
 ): Steps<WorkerResponse<readonly SeriesChunks[]>> {
+  const { matchers, startMs, endMs, bytesMax } = request
   const { shards } = context
   const view = state.head.views.open()
   try {
@@ -36,19 +40,21 @@ export function* chunksOf(
       // the remote read protocol has no chunk encodings with start times
       columns.startTimes = null
       const chunks = encodeChunks(columns)
-      for (const chunk of chunks) bytes += chunk.bytes.length
+      const chunkBytes = chunks.reduce((sum, chunk) => sum + chunk.bytes.length, 0)
+      bytes += chunkBytes
       if (bytesMax > 0 && bytes > bytesMax)
         throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
 
-      const series = { labels: set.labels(i), chunks }
+      const labels = set.labels(i)
       // twice, because the main thread gets a copy
-      context.memory.reserve(2 * copiedBytes(series))
-      out.push(series)
+      context.memory.reserve(2 * (copiedBytes(labels) + overheadBytes * (1 + chunks.length) + chunkBytes))
+      out.push({ labels, chunks })
 
       // During a pause, the worker may apply new records. Freezing the view hides their samples from this read
       if (isCheckDue && context.pause(() => view.freeze())) yield
     }
-    return { body: out.sort((a, b) => compareLabels(a.labels, b.labels)) }
+    out.sort((a, b) => compareLabels(a.labels, b.labels))
+    return packedIfAllowed(request, out, chunksPacking)
   } finally {
     view.close()
   }

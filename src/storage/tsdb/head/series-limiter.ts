@@ -448,8 +448,9 @@ export class SeriesLimiter {
     const { usage } = this
     const retirement = endedBy(this.#maxTimeMs)
     const unused = usage.countUnused()
-    const canRetire = this.#memory.mayRetire && !usage.isFlood(retirement)
-    return canRetire ? unused + usage.retirable(retirement).length : unused
+    if (!this.#memory.mayRetire) return unused
+    const retirable = usage.retirable(retirement)
+    return usage.isFlood(retirement, retirable) ? unused : unused + retirable.length
   }
 
   /** A lower bound for the memory that counts for the limit. */

@@ -224,8 +224,7 @@ export class SeriesUsage {
    * worker busy with writing blocks. Samples before an earlier marker or a long gap do not count, because other
    * replicas may have retired them.
    */
-  isFlood(retirement: Retirement): boolean {
-    const retirable = this.retirable(retirement)
+  isFlood(retirement: Retirement, retirable = this.retirable(retirement)): boolean {
     const samples = new SampleColumns()
     const isValue = (i: number): boolean =>
       i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)

@@ -91,8 +91,20 @@ export function successStream(
  */
 export function successInPieces(data: object, restBytes: number, warnings: readonly string[] = []): ApiResponse {
   if (restBytes < streamedBytesMin) return success(data, warnings)
+  return streamedSuccess(jsonPieces(data), restBytes, warnings)
+}
+
+/**
+ * Like `successText`, with the text in pieces that are made while it is sent.
+ * @param restBytes the memory that `pieces` keeps.
+ */
+export function streamedSuccess(
+  pieces: Iterable<string>,
+  restBytes: number,
+  warnings: readonly string[] = [],
+): ApiResponse {
   function* rest(): Generator<string> {
-    yield* jsonPieces(data)
+    yield* pieces
     yield annotationMembers(warnings, []) + '}'
   }
   return { status: 200, contentType: jsonType, body: [successOpening], rest: rest(), restBytes }

@@ -15,6 +15,7 @@ import type { RequestMemory } from './request-memory.ts'
 export interface EdgeClock {
   nowMs(): number
   monotonicMs(): number
+  sleep(delayMs: number): Promise<void>
   after(delayMs: number, task: () => void): { cancel(): void }
 }
 

@@ -57,7 +57,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         // Members of the hive that no longer send heartbeats. `cluster` is null on a single server
         const nodesSilent = cluster?.status().nodes.filter((node) => !hasLeft(node) && !node.alive).length ?? 0
 
-        const alertCounts = countAlerts(options.agent ? [] : await rules.groups(warnings))
+        const alertCounts = countAlerts(options.agent ? [] : await rules.groups(warnings, { onlyAlerts: true }))
         const data: AlertCounts = { ...alertCounts, targetsDown, sitesDown: await sitesDownPromise, nodesSilent }
         return success(data, [...warnings])
       },

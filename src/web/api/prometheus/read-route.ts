@@ -5,20 +5,23 @@
 // Two memory limits apply. The request's body and its decoding count against `memory`, as for all HTTP requests. The
 // response counts as query memory, in a `Reservation`. `reservation.handOver` runs a read and then releases what the
 // storage reserved for it, so that the result is not counted twice when this file reserves memory to encode it.
-import { chunkedContentType, encodeFrames } from '../../../../protocols/remote/read-chunks.ts'
+import { chunkedContentType, encodeFrames, type ChunkedSeries } from '../../../../protocols/remote/read-chunks.ts'
 import {
   decodeReadRequest,
-  encodeReadResponse,
   type ReadRequest,
   readRequestBytesMax,
+  readResponseSteps,
   type ReadSeries,
-  withExternal,
+  sortedWithExternal,
   withoutExternal,
 } from '../../../../protocols/remote/read.ts'
+import { appendAll } from '../../../core/base/append-all.ts'
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { Semaphore } from '../../../core/base/semaphore.ts'
-import { compareLabels, type Labels } from '../../../core/model/labels.ts'
+import { inSlices } from '../../../core/base/slices.ts'
+import type { Steps } from '../../../core/base/steps.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import { readBody, type BodySource } from '../edge/read-body.ts'
 import type { ApiRoute } from './openapi-operation.ts'
@@ -169,14 +172,15 @@ function errorResponse({ options }: Edge, thrown: unknown): ApiResponse {
 /** The bytes of memory for decoding one byte of a decompressed request that consists of short matchers. */
 const memoryPerByte = 20
 
-const frameBufferInitialBytes = 1 << 16
+/** Frames are collected into parts of this size, each of which is encoded in one step. */
+const partBytesMin = 256 << 10
 
 /** Values of ReadRequest.ResponseType. */
 const samplesType = 0
 const chunksType = 1
 
 async function samplesResponse(
-  { backend, options }: Edge,
+  { backend, options, clock }: Edge,
   queries: readonly RawQuery[],
   externalLabels: Labels,
   reservation: Reservation,
@@ -189,13 +193,13 @@ async function samplesResponse(
     reservation.reserve(4 * copiedBytes(found))
     results.push(found)
   }
-  const body = [encodeReadResponse(results, externalLabels)]
+  const body = [await inSlices(readResponseSteps(results, externalLabels), clock)]
   return { status: 200, contentType: 'application/x-protobuf', body, headers: { 'Content-Encoding': 'snappy' } }
 }
 
 /** Encodes the chunks of series, which are sorted by their labels including the external ones. */
 async function chunkFrames(
-  { backend, options }: Edge,
+  { backend, options, clock }: Edge,
   queries: readonly RawQuery[],
   externalLabels: Labels,
   reservation: Reservation,
@@ -207,17 +211,21 @@ async function chunkFrames(
     // For the chunks and their frames
     reservation.reserve(2 * copiedBytes(stored))
 
-    const found = stored.map((series) => ({ ...series, labels: withExternal(series.labels, externalLabels) }))
-    found.sort((a, b) => compareLabels(a.labels, b.labels))
-
-    const frames = new ByteWriter(frameBufferInitialBytes)
-    for (const series of found) {
-      encodeFrames(queryIndex, series, options.remoteReadFrameBytesMax, frames)
-      if (frames.length < options.remoteReadFrameBytesMax) continue
-      bodyParts.push(frames.written().slice())
-      frames.length = 0
-    }
-    bodyParts.push(frames.written())
+    const found = sortedWithExternal(stored, externalLabels)
+    appendAll(bodyParts, await inSlices(frameSteps(queryIndex, found, options.remoteReadFrameBytesMax), clock))
   }
   return bodyParts
+}
+
+function* frameSteps(queryIndex: number, found: readonly ChunkedSeries[], frameBytesMax: number): Steps<Uint8Array[]> {
+  const parts: Uint8Array[] = []
+  const frames = new ByteWriter()
+  for (const series of found) {
+    encodeFrames(queryIndex, series, frameBytesMax, frames)
+    if (frames.length < partBytesMin) continue
+    parts.push(frames.written().slice())
+    frames.length = 0
+    yield
+  }
+  return [...parts, frames.written()]
 }

@@ -1,7 +1,13 @@
 // /api/v1/rules, /api/v1/alerts and /api/v1/alertmanagers, with Prometheus' parameters and error messages.
 import { createHash } from 'node:crypto'
 import type { RuleGroupAddress } from '../../../../protocols/bus/control.ts'
-import type { AlertStatus, EmptySelector, RuleGroupStatus, RuleStatus } from '../../../../protocols/bus/status.ts'
+import type {
+  AlertStatus,
+  EmptySelector,
+  RuleGroupStatus,
+  RuleSelection,
+  RuleStatus,
+} from '../../../../protocols/bus/status.ts'
 import type {
   AlertData,
   AlertingRuleData,
@@ -27,7 +33,7 @@ import { timeText } from './time-text.ts'
 
 export interface RulesBackend {
   /** Sorted by file and group. Adds to `warnings` if some groups are missing. */
-  groups(warnings?: Set<string>): Promise<readonly RuleGroupStatus[]>
+  groups(warnings?: Set<string>, selection?: RuleSelection): Promise<readonly RuleGroupStatus[]>
   /** Evaluates groups now, on the nodes that are responsible for them, and returns the results. */
   evaluateNow(address: RuleGroupAddress): Promise<readonly RuleGroupStatus[]>
   /** Pauses a group, or ends its pause if `forMs` is 0. Returns its new status. */
@@ -96,6 +102,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         }
 
         const groups: RulesData['groups'][number][] = []
+        let alertBytes = 0
         let nextToken: string | null = null
         let hasReachedPage = token === ''
         const warnings = new Set<string>()
@@ -113,14 +120,13 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
             break
           }
           groups.push(groupData(group, selectedRules, { excludeAlerts }))
+          if (!excludeAlerts) alertBytes += estimatedJsonBytes(alertsOf(selectedRules))
         }
         if (!hasReachedPage)
           throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
 
         const data: RulesData = nextToken === null ? { groups } : { groups, groupNextToken: nextToken }
-        const listedRules = groups.flatMap((group) => group.rules)
-        const alerts = listedRules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []))
-        return successInPieces(data, estimatedJsonBytes(alerts), [...warnings])
+        return successInPieces(data, alertBytes, [...warnings])
       },
     },
     {
@@ -136,12 +142,10 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async () => {
-        const alerts: AlertData[] = []
         const warnings = new Set<string>()
-        for (const group of await rules.groups(warnings)) {
-          for (const rule of group.rules) if (rule.kind === 'alerting') appendAll(alerts, rule.alerts.map(alertData))
-        }
-        return successInPieces({ alerts }, estimatedJsonBytes(alerts), [...warnings])
+        const groups = await rules.groups(warnings, { onlyAlerts: true })
+        const alerts = groups.flatMap((group) => alertsOf(group.rules))
+        return successInPieces({ alerts: alerts.map(alertData) }, estimatedJsonBytes(alerts), [...warnings])
       },
     },
     {
@@ -247,16 +251,16 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
     ...(rule.emptySelectors !== undefined && { emptySelectors: rule.emptySelectors.map(emptySelectorData) }),
     ...(rule.isBuiltIn && { builtIn: rule.isBuiltIn }),
   }
-  if (rule.kind === 'recording') return { ...commonFields, type: 'recording' }
-  return {
-    ...commonFields,
-    type: 'alerting',
+  // Adding to the object is several times quicker than spreading it
+  if (rule.kind === 'recording') return Object.assign(commonFields, { type: 'recording' as const })
+  return Object.assign(commonFields, {
+    type: 'alerting' as const,
     state: rule.state,
     duration: rule.holdMs / 1000,
     keepFiringFor: rule.keepFiringMs / 1000,
     annotations: labelsToObject(rule.annotations),
     alerts: excludeAlerts ? null : rule.alerts.map(alertData),
-  }
+  })
 }
 
 /** An extension of Promhive: a selector of a rule that finds no series. */
@@ -264,14 +268,22 @@ function emptySelectorData({ lastSampleMs, ...selector }: EmptySelector): EmptyS
   return { ...selector, ...(lastSampleMs !== undefined && { lastSample: timeText(lastSampleMs) }) }
 }
 
+function alertsOf(rules: readonly RuleStatus[]): AlertStatus[] {
+  const alerts: AlertStatus[] = []
+  for (const rule of rules) if (rule.kind === 'alerting') appendAll(alerts, rule.alerts)
+  return alerts
+}
+
 /** Estimates the size of the alerts' JSON, which decides whether the response is streamed. */
-function estimatedJsonBytes(alerts: readonly AlertData[]): number {
-  const texts = alerts
-    .values()
-    .flatMap(({ labels, annotations }) => [...Object.values(labels), ...Object.values(annotations)])
+function estimatedJsonBytes(alerts: readonly AlertStatus[]): number {
   // Stands for the name and the punctuation around each value
   const overheadBytes = 32
-  return texts.reduce((bytes, { length }) => bytes + overheadBytes + length, 0)
+  const bytesOf = (pairs: Labels): number => {
+    let bytes = 0
+    for (let i = 1; i < pairs.length; i += 2) bytes += overheadBytes + pairs[i]!.length
+    return bytes
+  }
+  return alerts.reduce((bytes, { labels, annotations }) => bytes + bytesOf(labels) + bytesOf(annotations), 0)
 }
 
 function alertData(alert: AlertStatus): AlertData {

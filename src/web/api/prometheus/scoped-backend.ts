@@ -208,8 +208,8 @@ async function scopedMetadata(
 
 function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
   return {
-    async groups(warnings) {
-      const groups = await rules.groups(warnings)
+    async groups(warnings, selection) {
+      const groups = await rules.groups(warnings, selection)
       return groups.map((group) => scopedGroup(group, scope)).filter((group) => group.rules.length > 0)
     },
     evaluateNow: forbidden,

@@ -17,6 +17,7 @@ import {
   type TargetsData,
 } from '../../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
+import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 import {
   compareText,
   labelsFrom,
@@ -27,7 +28,7 @@ import {
 } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
-import { success, successText } from '../edge/envelope.ts'
+import { streamedSuccess, success, successText } from '../edge/envelope.ts'
 import { badRequest, Form } from '../edge/form.ts'
 import { globalUrl } from '../edge/global-url.ts'
 import type { Route } from '../edge/routes.ts'
@@ -272,19 +273,21 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
         const limit = parseMetadataLimit(form, 'limit')
         const matches = targetMatcher(form.first('match_target'), language.selector)
         const metric = form.first('metric')
-        const data: TargetMetadataData[number][] = []
-        for (const { target, entries } of await targets.metadata(metric)) {
+        const selected: TargetMetadata[] = []
+        let entryCount = 0
+        for (const found of await targets.metadata(metric)) {
           // the limit is checked between targets, as in Prometheus: a target's metadata is never divided
-          if (data.length >= limit) break
-          if (!matches(target)) continue
-          const labels = labelsToObject(target)
-          for (const { metric: name, type, help, unit } of entries) {
-            // If the request names the metric, the response does not repeat it
-            if (metric === allMetrics) data.push({ target: labels, metric: name, type, help, unit })
-            else data.push({ target: labels, type, help, unit })
-          }
+          if (entryCount >= limit) break
+          if (found.entries.length === 0 || !matches(found.target)) continue
+          selected.push(found)
+          entryCount += found.entries.length
         }
-        return success(data)
+
+        // If the request names the metric, the response does not repeat it
+        const pieces = targetMetadataPieces(selected, { namesMetrics: metric === allMetrics })
+        if (entryCount < streamedEntriesMin) return successText([...pieces].join(''))
+        const distinctLists = [...new Set(selected.map(({ entries }) => entries))]
+        return streamedSuccess(pieces, copiedBytes(distinctLists))
       },
     },
     {
@@ -314,6 +317,31 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
       },
     },
   ]
+}
+
+/** About a megabyte of JSON. */
+const streamedEntriesMin = 5_000
+
+/** The JSON of TargetMetadataData, a target at a time. Each entry repeats the labels of its target. */
+function* targetMetadataPieces(
+  found: readonly TargetMetadata[],
+  { namesMetrics }: Readonly<{ namesMetrics: boolean }>,
+): Generator<string> {
+  // The JSON of an entry after its opening brace
+  const entryEnd = ({ metric, type, help, unit }: TargetMetadata['entries'][number]): string => {
+    const fields: Omit<TargetMetadataData[number], 'target'> = { ...(namesMetrics && { metric }), type, help, unit }
+    return JSON.stringify(fields).slice(1)
+  }
+
+  yield '['
+  let entryEnds: string[] = []
+  for (const [i, { target, entries }] of found.entries()) {
+    // Equal targets share their list, and mostly follow each other
+    if (entries !== found[i - 1]?.entries) entryEnds = entries.map(entryEnd)
+    const entryStart = `{"target":${JSON.stringify(labelsToObject(target))},`
+    yield (i === 0 ? '' : ',') + entryStart + entryEnds.join(`,${entryStart}`)
+  }
+  yield ']'
 }
 
 export function targetData(target: ActiveTarget, options: Edge['options']): TargetsData['activeTargets'][number] {

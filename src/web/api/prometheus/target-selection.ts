@@ -9,7 +9,7 @@ import type {
   TargetSelection,
 } from '../../../../protocols/bus/status.ts'
 import { hashBytes } from '../../../core/model/label-bytes.ts'
-import { labelsKey, onlyLabels, type Labels } from '../../../core/model/labels.ts'
+import { labelsKey, labelValue, onlyLabels, type Labels } from '../../../core/model/labels.ts'
 import { Scope } from '../../../core/model/scope.ts'
 
 /** Identifies a target. The key is the same on all nodes that scrape it. */
@@ -95,13 +95,13 @@ export function metadataOfJobs(metadata: Iterable<TargetMetadata>): TargetMetada
   const listsByJob = new Map<string, Set<TargetMetadata['entries']>>()
   const distinct: TargetMetadata[] = []
   for (const { target: labels, entries } of metadata) {
-    const target = onlyLabels(labels, jobLabel)
-    const jobKey = labelsKey(target)
-    const seenLists = listsByJob.getOrInsertComputed(jobKey, () => new Set())
+    const job = labelValue(labels, 'job')
+    const seenLists = listsByJob.getOrInsertComputed(job, () => new Set())
     if (seenLists.has(entries)) continue
     seenLists.add(entries)
 
-    const byMetric = seenByJob.getOrInsertComputed(jobKey, () => new Map())
+    const target = onlyLabels(labels, jobLabel)
+    const byMetric = seenByJob.getOrInsertComputed(job, () => new Map())
     for (const entry of entries) {
       const seenEntries = byMetric.get(entry.metric) ?? []
       const isDuplicate = seenEntries.some(

@@ -249,3 +249,26 @@ it('a response that arrives after a reload has the new size limit', async () => 
   reload({ bodySizeLimit: 8 })
   expect(await scrape('a 1\nb 2\n')).toHaveLength(2)
 })
+
+describe.each([{}, { typeAndUnitLabels: true }])('shared metadata with the features %o', (features) => {
+  const dropping = (regex) => ({ metricRelabelRules: [relabelRule({ action: 'drop', sourceLabels: ['x'], regex })] })
+  const page = (help, x) => `# HELP a ${help}\n# TYPE a gauge\na 1\n# TYPE b counter\nb{x="${x}"} 1\n`
+  const listed = ({ state }) => state.metadata().map(({ family, help }) => family + help)
+
+  it('equal targets have the same list, and others their own', async () => {
+    const [first, second, other] = [1, 1, 2].map((regex) => rigOf(dropping(`${regex}`), features))
+    for (const rig of [first, second, other]) await rig.scrape(page('1', 1))
+    expect(first.state.metadata()).toBe(second.state.metadata())
+    expect([first, other].map(listed)).toEqual([['a1'], ['a1', 'b']])
+  })
+
+  it('follows changes of a text and of the stored names', async () => {
+    const rig = rigOf(dropping('1'), features)
+    const lists = []
+    for (const text of [page('1', 1), page('2', 1), page('2', 2), `${page('3', 2)}{`, page('2', 2)]) {
+      await rig.scrape(text)
+      lists.push(listed(rig))
+    }
+    expect(lists).toEqual([['a1'], ['a2'], ['a2', 'b'], ['a3', 'b'], ['a2', 'b']])
+  })
+})

@@ -16,7 +16,8 @@ import type { Http, HttpResponse } from '../../../../src/core/ports/http.ts'
 import { nodeClock } from '../../../../src/core/ports/node/clock.ts'
 import { encodeChunks } from '../../../../src/storage/tsdb/chunks/encode.ts'
 import { chunkedContentType, decodeFrames, encodeFrames } from '../../../../protocols/remote/read-chunks.ts'
-import { decodeReadRequest, encodeReadResponse, type ReadRequest } from '../../../../protocols/remote/read.ts'
+import { decodeReadRequest, readResponseSteps, type ReadRequest } from '../../../../protocols/remote/read.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
 
 const options: RemoteReadOptions = {
   url: 'http://other/read',
@@ -60,7 +61,9 @@ const sampled = (): Partial<HttpResponse> => {
   const times = samples.times.slice(10, 201)
   return {
     headers: { 'content-type': 'application/x-protobuf' },
-    body: encodeReadResponse([[{ labels, times, values: samples.values.slice(10, 201), histograms: null }]], []),
+    body: finishSteps(
+      readResponseSteps([[{ labels, times, values: samples.values.slice(10, 201), histograms: null }]], []),
+    ),
   }
 }
 

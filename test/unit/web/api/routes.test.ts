@@ -1,5 +1,5 @@
 // Every route of the Prometheus API against a backend of constants: what it asks, what it answers, how it refuses.
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { maxTimeMs, minTimeMs } from '../../../../src/web/api/prometheus/parameters.ts'
 import { groupToken } from '../../../../src/web/api/prometheus/rule-routes.ts'
 import { PromhiveError, type ErrorCode } from '../../../../src/core/base/errors.ts'
@@ -230,6 +230,24 @@ describe('answers', () => {
     expect((await get('/api/v1/metadata?limit_per_metric=1&limit=1')).body.data).toEqual({
       up: [{ type: 'gauge', help: 'Up.', unit: '' }],
     })
+  })
+
+  it('the metadata of many targets, which is streamed', async () => {
+    const entries = (help) =>
+      Array.from({ length: 100 }, (_, n) => ({ metric: `m${n}`, type: 'gauge', help, unit: '' }))
+    const lists = [entries('"a"'), entries('b'), []]
+    const found = Array.from({ length: 120 }, (_, n) => ({
+      target: ['instance', `"${n}`],
+      entries: lists[(n >> 1) % 3],
+    }))
+    vi.spyOn(rig.backend.targets, 'metadata').mockResolvedValueOnce(found)
+
+    const { body, headers } = await get('/api/v1/targets/metadata', { headers: { 'Accept-Encoding': 'identity' } })
+    expect(headers.get('Transfer-Encoding')).toBe('chunked')
+    const expected = found.flatMap(({ target, entries }) =>
+      entries.map((entry) => ({ target: { instance: target[1] }, ...entry })),
+    )
+    expect(body.data).toEqual(expected)
   })
 
   it('rules, filtered and by pages', async () => {
