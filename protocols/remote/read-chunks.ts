@@ -34,7 +34,7 @@ export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ReadChun
 /** A series to which the next frame may add chunks. */
 type DecodedSeries = { labels: Labels; chunks: ReadChunk[] }
 
-/** The frame that is being encoded. It is reused, because a buffer for each series would cost more than the encoding. */
+/** The frame that is being encoded. A buffer for each series would cost more than the encoding. */
 const message = new ProtoWriter()
 
 /** Encodes one series as frames of about `bytesMax` each. `queryIndex` is the index of its query in the request. */

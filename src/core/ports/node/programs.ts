@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import type { Readable } from 'node:stream'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { ProgramCall, ProgramResult, Programs } from '../programs.ts'
-import { runInShell } from './shells.ts'
+import { runInShell } from './processes/shells.ts'
 
 const outputBytesMax = 1 << 20
 

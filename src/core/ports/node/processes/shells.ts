@@ -6,8 +6,8 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { shellWord } from '../../base/escapes.ts'
-import type { ProgramCall, ProgramResult } from '../programs.ts'
+import { shellWord } from '../../../base/escapes.ts'
+import type { ProgramCall, ProgramResult } from '../../programs.ts'
 
 /** `unknown`: the shell cannot tell what has become of the program, which must be run again without a shell. */
 export type ShellOutcome = ProgramResult | 'timeout' | 'unknown'
