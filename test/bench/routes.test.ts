@@ -40,7 +40,8 @@ async function start(nodeCount: number, files: Record<string, string>) {
 
   const nodes = []
   if (nodeCount === 1) {
-    const home = new ServerHome(options)
+    // ManagedHive has this flag already
+    const home = new ServerHome({ ...options, flags: [...flags, '--web.enable-remote-write-receiver'] })
     onTestFinished(async () => {
       await nodes[0]?.stop('SIGKILL')
       home.remove()

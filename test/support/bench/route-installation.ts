@@ -12,7 +12,6 @@ export const flags = [
   '--web.enable-target-editing',
   '--web.enable-dashboard-editing',
   '--web.enable-config-api',
-  '--web.enable-remote-write-receiver',
   '--web.enable-otlp-receiver',
   '--storage.keep-availability',
   '--enable-feature=exemplar-storage,search-api,query-cost',
