@@ -13,8 +13,6 @@ import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 
 /** The read checks for cancellation, and may pause, once in this many series. */
 const seriesPerCheck = 32
-/** The estimated memory of a series or a chunk, without its labels and data. */
-const overheadBytes = 320
 
 export function* chunksOf(
   state: WorkerState,
@@ -40,15 +38,14 @@ export function* chunksOf(
       // the remote read protocol has no chunk encodings with start times
       columns.startTimes = null
       const chunks = encodeChunks(columns)
-      const chunkBytes = chunks.reduce((sum, chunk) => sum + chunk.bytes.length, 0)
-      bytes += chunkBytes
+      for (const chunk of chunks) bytes += chunk.bytes.length
       if (bytesMax > 0 && bytes > bytesMax)
         throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
 
-      const labels = set.labels(i)
+      const series = { labels: set.labels(i), chunks }
       // twice, because the main thread gets a copy
-      context.memory.reserve(2 * (copiedBytes(labels) + overheadBytes * (1 + chunks.length) + chunkBytes))
-      out.push({ labels, chunks })
+      context.memory.reserve(2 * copiedBytes(series))
+      out.push(series)
 
       // During a pause, the worker may apply new records. Freezing the view hides their samples from this read
       if (isCheckDue && context.pause(() => view.freeze())) yield
