@@ -26,6 +26,8 @@ x-node: &node
     - --config.file=/etc/promhive/prometheus.yml
     - --config.auto-reload
     - --storage.tsdb.path=/data
+    # A new hive keeps old samples in half the space, in a format that Prometheus reads only after an export
+    - --storage.dense-if-new
     - --web.external-url=http://localhost:9090
     # For dismissing blind spots
     - --web.enable-silences

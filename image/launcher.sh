@@ -93,6 +93,11 @@ run_server() {
     set -- "--$data_flag=$(data_directory "$volume" "$flag_count")" "$@"
   fi
 
+  # The image that replaces prom/prometheus, and a volume at its path, keep Prometheus' format
+  if [ "$command" = serve ] && [ "$volume" = "$own_volume" ] && [ "${0##*/}" != prometheus ] && ! is_agent "$@"; then
+    has_flag storage.dense-if-new "$@" || has_flag no-storage.dense-if-new "$@" || set -- --storage.dense-if-new "$@"
+  fi
+
   config=/etc/$upstream/$upstream.yml
   # Release 0.4 named this file in its default command, so users may have mounted their own there
   if [ ! -e "$config" ] && [ "$flag_count" = 0 ]; then config=$home/examples/$upstream.yml; fi

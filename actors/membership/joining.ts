@@ -63,6 +63,8 @@ export type MembershipOptions = Readonly<{
   /** The number of shards and of replicas per shard. Both apply only if this node founds the hive. */
   shards: number
   copies: number
+  /** Becomes the table's field of this name if this node founds the hive. Default: false. */
+  isDenseByDefault?: boolean
   /** Number of slots that targets and rule groups are hashed into. The default is enough for 64 nodes. */
   workSlots?: number
 }>
@@ -246,7 +248,7 @@ function checkOtherHive(
  * slot.
  */
 function firstTable(
-  { shards, copies, workSlots = slotsDefault }: MembershipOptions,
+  { shards, copies, isDenseByDefault = false, workSlots = slotsDefault }: MembershipOptions,
   { random, clock }: MembershipDependencies,
 ): ClusterTable {
   return {
@@ -254,6 +256,7 @@ function firstTable(
     revision: 1,
     hive: randomHex(random, hiveIdBytes),
     foundedMs: Math.max(0, Math.round(clock.nowMs())),
+    ...(isDenseByDefault && { isDenseByDefault }),
     secret: randomHex(random, secretBytes),
     copies,
     nodes: [],

@@ -4186,6 +4186,7 @@ spec:
             - --storage.tsdb.retention.time=15d
             - --config.fallback-path=/data/last-valid-config
             - --storage.keep-availability
+            - --storage.dense-if-new
             - --web.enable-silences
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring

@@ -152,6 +152,8 @@ export type ClusterTable = Readonly<{
    * older.
    */
   foundedMs?: number | undefined
+  /** Set if the founder began with --storage.dense-if-new and no data. Releases up to 0.11 drop this field. */
+  isDenseByDefault?: boolean | undefined
   /** Authenticates HTTP requests between nodes. */
   secret: string
   /** The replication factor: how many replicas each shard should have. */
@@ -220,6 +222,7 @@ const tableShape = object({
   revision: count,
   hive: text,
   foundedMs: optional(count),
+  isDenseByDefault: optional(flag),
   secret: text,
   copies: count,
   nodes: list(nodeShape),

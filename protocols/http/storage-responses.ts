@@ -36,7 +36,7 @@ export type StorageData = Readonly<{
   rulesText: string | null
   /** The blocks, oldest first. Overlapping ones share a period, and so do neighbours if there are very many. */
   periods: readonly BlockPeriod[]
-  /** Null without `--storage.dense-after`. */
+  /** Null unless old blocks are converted to dense ones. */
   conversion: ConversionProgress | null
 }>
 

@@ -184,6 +184,9 @@ export const serveFlagTable = [
     'storage.dense-after': duration(
       'Rewrite blocks that are older than this, such as 1d, in a lossless encoding that takes about half the space. Prometheus and Promhive before 0.8.0 cannot open the data directory afterwards. Default: never.',
     ),
+    'storage.dense-if-new': bool(
+      'Act as --storage.dense-after=1d, but only in an installation that had this flag and no data at its first start. A hive follows the node that founded it. --storage.dense-after overrides this; 0 is never.',
+    ),
     'storage.keep-availability': bool(
       'Keep the few series that reports of availability read for 400 days, whatever the retention is. It stays on without the flag, until `promhive keep-availability --off`. A bucket keeps all series for its own retention instead.',
     ),

@@ -81,6 +81,15 @@ it('keeps a year of availability with its maintenance, also after a restore', { 
   writeHistory(`${home}/data`, [{ instance: 'db:9100' }], [420, 390, 100, 10])
   server = await start(home)
   await eventually(() => daysInBlocks(home, 'node_load1')).toEqual([3, 10])
+  // In a new installation, all that follows happens on dense blocks
+  await until(
+    'the old blocks are dense',
+    async () => {
+      const { denseBlocks, pendingBlocks } = (await get('storage')).conversion
+      return denseBlocks > 0 && pendingBlocks === 0
+    },
+    60_000,
+  )
   expect(daysInBlocks(home, 'up')).toEqual([3, 10, 100, 390])
 
   const times = [`--since=${dateOf(390)} 00:05`, `--until=${dateOf(390)} 00:16`, '--author=ann']

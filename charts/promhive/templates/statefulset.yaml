@@ -14,6 +14,10 @@
 {{- if and .keepAvailability (include "promhive.imageIsAtLeast" (list $ "0.12")) }}
 {{- $flags = append $flags "storage.keep-availability" }}
 {{- end }}
+{{- if include "promhive.imageIsAtLeast" (list $ "0.12") }}
+{{- /* The server tells a new installation by its empty volume. Helm cannot: Argo CD calls every upgrade an installation. */}}
+{{- $flags = append $flags "storage.dense-if-new" }}
+{{- end }}
 {{- if .retentionRules }}
 {{- include "promhive.checkRetentionRules" $ }}
 {{- $flags = append $flags "storage.retention.file=/etc/promhive/retention.yml" }}

@@ -82,7 +82,7 @@ export function serveFlags(
     ],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
     ['--alertmanager.silences.send-resolved', retryFlag],
-    ['--storage.keep-availability'],
+    ['--storage.keep-availability', '--storage.dense-if-new'],
   ]
 
   if (hasPassword)

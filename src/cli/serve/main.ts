@@ -177,8 +177,9 @@ export async function serve(
   }
 
   // Open the storage. A node joins its hive first, to learn which shards it has
-  const { openNodeStorage } = await import('../../server/storage/node-storage.ts')
+  const { noteNewInstallation, openNodeStorage } = await import('../../server/storage/node-storage.ts')
   const storageLogger = logger.child({ component: 'tsdb' })
+  noteNewInstallation(settings, storageLogger)
   const openStorage = (node: HiveNode | null = null): OpeningStorage => {
     const hiveStorage = node === null ? undefined : { part: node.storage, shards: node.storage.firstShards }
     return openNodeStorage(settings, configuration, { compute, ...workers }, storageLogger, hiveStorage)

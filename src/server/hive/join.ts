@@ -19,6 +19,7 @@ import type { NatsOptions } from '../../../cluster/nats/options.ts'
 import type { NatsHealth } from '../../../cluster/nats/server-health.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
+import { isDenseByDefault } from '../../storage/data-directory/dense-default.ts'
 import { isSealed } from '../../storage/data-directory/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'
@@ -142,6 +143,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         mayFound: managed?.mayFound ?? true,
         shards: options.shards ?? layout.shards,
         copies: layout.copies,
+        isDenseByDefault: isDenseByDefault({ disk, dataDirectory }),
       },
       { table: nats.table, bus: nats.bus, clock, random, disk, logger },
     )

@@ -11,6 +11,7 @@ import { nodeHttp } from '../../core/ports/node/http/http.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
 import { WebConfigFile } from '../../web/api/edge/web-security.ts'
 import { webFiles } from '../../config/node/web-files.ts'
+import { recordDenseDefault } from '../../storage/data-directory/dense-default.ts'
 import { startOver } from '../../storage/data-directory/sealed-blocks.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
@@ -99,6 +100,7 @@ export async function openHiveNode(
   )
   // If this node has founded the hive with another number of shards than its data had, this completes the change
   finishResharding(deps.disk, dataDirectory, firstShardsOf(hive.membership.table))
+  recordDenseDefault({ ...deps, dataDirectory }, hive.membership.table.isDenseByDefault === true, logger)
 
   const storage = new MemberStorage({
     ...deps,

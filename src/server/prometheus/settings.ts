@@ -66,7 +66,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'storage.tsdb.retention.time', 'storage.tsdb.retention.size', 'storage.tsdb.no-lockfile',
   'storage.tsdb.samples-per-chunk', 'storage.tsdb.block-reload-interval', 'storage.shards', 'storage.workers',
   'storage.whole-blocks.path', 'storage.dense-after', 'storage.limits.file', 'storage.remote.flush-deadline',
-  'storage.retention.file', 'storage.keep-availability',
+  'storage.retention.file', 'storage.keep-availability', 'storage.dense-if-new',
   'storage.remote.read-sample-limit', 'storage.remote.read-concurrent-limit', 'storage.remote.read-max-bytes-in-frame',
   'storage.tsdb.delay-compact-file.path', 'scrape.adjust-timestamps', 'scrape.timestamp-tolerance',
   'web.search.max-limit', 'web.metadata.default-time-range', 'rules.alert.for-outage-tolerance',

@@ -23,6 +23,7 @@ import { openStorage, type Storage } from './storage.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../core/ports/node/garbage/collect-garbage.ts'
 import { residentBytes } from '../../core/ports/node/resident-memory.ts'
+import { isDenseByDefault, isNewDirectory, recordDenseDefault } from '../../storage/data-directory/dense-default.ts'
 import type { ReplayProgress } from '../../storage/shards/main/workers-options.ts'
 
 /** The block duration of agents, which never write blocks. */
@@ -42,6 +43,26 @@ export type OpeningStorage = Readonly<{
   recovering: Promise<void>
   replay: Readonly<ReplayProgress>
 }>
+
+/** To be called before the node joins a hive or opens its storage, after which its directory is no longer new. */
+export function noteNewInstallation({ flags, dataDirectory }: Settings, logger: Logger): void {
+  const files = { disk: nodeDisk(), dataDirectory }
+  if (flags['storage.dense-if-new'] && isNewDirectory(files)) recordDenseDefault(files, true, logger)
+}
+
+/** The age from which blocks become dense; 0 for never. */
+function chooseDenseAfterMs(settings: Settings, sidecarSign: string | undefined, logger: Logger): number {
+  const { flags, given, dataDirectory } = settings
+  if (given.has('storage.dense-after') || !flags['storage.dense-if-new']) return flags['storage.dense-after']
+  if (sidecarSign !== undefined) return 0
+
+  if (!isDenseByDefault({ disk: nodeDisk(), dataDirectory })) {
+    logger.info({}, "This installation is not new, so its blocks keep Prometheus' format: see --storage.dense-after")
+    return 0
+  }
+  logger.info({}, 'Blocks become dense after a day. Prometheus reads them only after promhive tool tsdb export')
+  return dayMs
+}
 
 /** @param hive set if this node belongs to a hive. */
 export function openNodeStorage(
@@ -86,7 +107,7 @@ export function openNodeStorage(
       forgetsChunks: isAgent,
       exemplarsMax: keepsExemplars ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
       wholeBlocksDirectory: flags['storage.whole-blocks.path'],
-      denseAfterMs: flags['storage.dense-after'],
+      denseAfterMs: chooseDenseAfterMs(settings, sidecarSign, logger),
       // Remote write reads the log, so records must stay until they are sent
       holdLog: loaded.config.remoteWrite.length > 0,
       lockFile: !flags[isAgent ? 'storage.agent.no-lockfile' : 'storage.tsdb.no-lockfile'],
