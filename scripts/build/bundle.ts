@@ -77,11 +77,11 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   for (const thread of ['worker', 'history'] as const) {
     await bundle(modules, entries[thread], { dir: join(draft, 'cli'), codeSplitting: false })
   }
-  for (const program of ['tool', 'amtool', 'sim', 'chaos'] as const) {
+  for (const program of ['sim', 'chaos'] as const) {
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program), codeSplitting: false })
   }
-  // These programs should use little memory, so code that they may never need has files of its own
-  for (const program of ['alertmanager', 'pushgateway', 'try'] as const)
+  // These programs should start quickly or use little memory, so code that they may never need has files of its own
+  for (const program of ['tool', 'amtool', 'alertmanager', 'pushgateway', 'try'] as const)
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program) })
 
   for (const cloud of clouds) {

@@ -3,25 +3,35 @@
 // snapshot and a log, from which the last one recovers. Each run ends when its work is done, however busy the machine
 // is.
 import { spawn, type ChildProcess } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { startFile } from '../../src/config/init-layout.ts'
 import { freePort } from '../../src/core/ports/node/net/free-port.ts'
+
+const loadFiles = fileURLToPath(new URL('./load-files.js', import.meta.url))
 
 /** @param target the directory dist/ next to src/. */
 export async function compile(target: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'promhive-build-'))
   // Worker threads store their compiled code once this file exists
   const storeCodeTrigger = join(directory, 'keep')
-  const run = (argv: readonly string[], storesCode: boolean): ChildProcess => {
+  const launcher = resolve(dirname(target), 'src/cli/promhive.js')
+  const run = (argv: readonly string[], storesCode: boolean, script = launcher): ChildProcess => {
     rmSync(storeCodeTrigger, { force: true })
-    return spawn(process.execPath, [join(dirname(target), 'src/cli/promhive.js'), ...argv], {
+    return spawn(process.execPath, [script, ...argv], {
+      cwd: directory,
       stdio: 'ignore',
       env: { ...process.env, PROMHIVE_KEEP_CODE_WHEN: storesCode ? storeCodeTrigger : 'never' },
     })
+  }
+
+  const runCommands = async (...lines: string[]): Promise<void> => {
+    for (const line of lines) await exitOf(run(line.split(' '), true))
   }
 
   /**
@@ -38,6 +48,9 @@ export async function compile(target: string): Promise<void> {
     const alertmanagerFile = join(directory, 'alertmanager.yml')
     const address = `127.0.0.1:${await freePort()}`
     writeFileSync(configuration, configurationOf(address))
+    writeFileSync(join(directory, 'rules.yml'), rules)
+    // With this file, commands use the server of this directory, and never the service of the machine
+    writeFileSync(join(directory, startFile), `--config.file=prometheus.yml\n--web.listen-address=${address}\n`)
 
     const serve = async (end: NodeJS.Signals, storesCode: boolean): Promise<void> => {
       const flags = [
@@ -51,6 +64,7 @@ export async function compile(target: string): Promise<void> {
       await until(server, async () => (await (await fetch(scrapes)).text()).includes('"value"'))
       await fetch(`http://${address}/api/v1/label/job/values`).catch(() => null)
       if (storesCode) await openDashboard(address)
+      if (storesCode) await runCommands('status', `tool query instant http://${address} up`)
       if (storesCode) await storeWorkerCode(server)
       server.kill(end)
       await ended
@@ -84,14 +98,23 @@ export async function compile(target: string): Promise<void> {
       }
       await until(alertmanager, async () => (await fetch(`http://${address}/api/v2/alerts`, alert)).ok)
       await until(alertmanager, async () => isNotified)
+      await runCommands(`amtool alert query --alertmanager.url=http://${address}`)
       alertmanager.kill()
       await ended
       receiver.close()
     }
 
-    await exitOf(run(['tool', 'check', 'config', configuration], true))
+    // Every file of the tools gets the code of its top level, and the commands below add that of their functions
+    const toolFiles = globSync('cli/{tool,amtool}/*.cjs', { cwd: target, exclude: ['**/thread*'] })
+    await exitOf(
+      run(
+        toolFiles.map((file) => resolve(target, file)),
+        true,
+        loadFiles,
+      ),
+    )
     await runAlertmanager()
-    await exitOf(run(['amtool', 'check-config', alertmanagerFile], true))
+    await runCommands('tool check config prometheus.yml', 'amtool check-config alertmanager.yml', 'check', 'list')
     await serve('SIGTERM', false)
     await serve('SIGKILL', false)
     await serve('SIGTERM', true)
@@ -119,7 +142,16 @@ async function openDashboard(address: string): Promise<void> {
 }
 
 const configurationOf = (address: string): string =>
-  `global: {scrape_interval: 250ms}\nscrape_configs: [{job_name: promhive, static_configs: [{targets: ['${address}']}]}]\n`
+  `global: {scrape_interval: 250ms}\nrule_files: [rules.yml]\nscrape_configs: [{job_name: promhive, static_configs: [{targets: ['${address}']}]}]\n`
+
+const rules = `groups:
+  - name: built
+    rules:
+      - alert: Down
+        expr: avg_over_time(up{job="promhive"}[5m]) < 0
+        labels: { severity: warning }
+        annotations: { summary: '{{ $labels.instance }} is at {{ $value | humanize }}' }
+`
 
 const exitOf = (child: ChildProcess): Promise<void> => new Promise((resolve) => child.once('exit', () => resolve()))
 

@@ -70,6 +70,8 @@ function restartWithSettings() {
   }
 
   const [, , command] = argv
+  // These only print a text, which is not worth a second start of Node
+  if (command === '--version' || command === '--help' || command === '-h') return
   const missing = missingSettings(env, command)
   if (process.platform !== 'linux' || Object.keys(missing).length === 0) return
 

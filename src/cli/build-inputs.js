@@ -4,8 +4,8 @@
 //   dist/inputs.json      [path from the root, size in bytes, time of change in ms] of every source file that the
 //                         programs were built from
 //   dist/cli/serve/       the server: main.cjs and what it loads later; thread.cjs
-//   dist/cli/tool/        the tools; thread.cjs
-//   dist/cli/amtool/      `promhive amtool`
+//   dist/cli/tool/        the tools, and what each command loads; thread.cjs
+//   dist/cli/amtool/      `promhive amtool`, likewise
 //   dist/cli/alertmanager/, pushgateway/   these two servers, and what they load later
 //   dist/cli/sim/         the simulation
 //   dist/cli/try/         `promhive try`

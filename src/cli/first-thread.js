@@ -4,8 +4,9 @@ import { setThreadFlags, threadLimits } from '../core/ports/node/heap-flags.js'
 
 const [command = 'serve'] = process.argv.slice(2)
 export const isHelp = command === '--help' || command === '-h' || command === 'help'
+export const isVersion = command === '--version'
 /** A flag in place of a command means `serve`. */
-export const isServe = command === 'serve' || command === 'start' || (command.startsWith('-') && !isHelp)
+export const isServe = command === 'serve' || command === 'start' || (command.startsWith('-') && !isHelp && !isVersion)
 
 function startThread() {
   setThreadFlags()

@@ -1,15 +1,16 @@
 // Runs the command in the arguments. New commands are added here. Each command loads only the code that it needs, so
 // that it starts quickly. This file is plain JavaScript, because Node's type stripper takes 40 ms and 20 MB; the
 // modules that it loads come from the compile cache, without types.
-import { isHelp, isServe, threads } from './first-thread.js'
+import { isHelp, isServe, isVersion, threads } from './first-thread.js'
 import { isBuilt } from './build-inputs.js'
+import { versionText } from './version.js'
 import { detachFirstBuffer } from '../core/ports/node/detached-buffers.js'
 import { setLightFlags } from '../core/ports/node/heap-flags.js'
 import { loadProgram } from '../core/ports/node/load-built.js'
 
 // This file and the modules above avoid `import` of built-in modules: importing node:fs evaluates all of its exports,
 // which also loads Node's streams
-const { existsSync } = process.getBuiltinModule('node:fs')
+const { existsSync, readFileSync } = process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
 
 // V8 discards optimized code when the first ArrayBuffer is detached, so this does it before there is such code
@@ -132,6 +133,10 @@ async function run() {
   if (command === 'amtool') return (await load('amtool')).amtool(args)
   if (command === 'sim') return (await load('sim')).sim(args)
   if (command === 'chaos') return (await load('chaos')).chaos(args)
+  if (isVersion) {
+    console.log(versionText(JSON.parse(readFileSync(`${root}/package.json`, 'utf8')).version))
+    return 0
+  }
   if (isHelp) {
     console.log(usage)
     return 0

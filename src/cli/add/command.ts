@@ -1,5 +1,6 @@
 // The command lines of `promhive add`, `remove` and `list`. Exit codes: 0 success, 1 failure.
 import { Command, InvalidArgumentError } from 'commander'
+import { setShortRunFlags } from '../../core/ports/node/heap-flags.js'
 import { readDuration, readPorts } from '../init/flag-values.ts'
 import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -72,7 +73,11 @@ export function addCommand(io: ToolIo): Command {
     )
     .option('--replace', 'change the target with this name or address, or all exporters of a machine')
     .option('--force', 'add the target even if the check fails')
-    .action(async (target: string, flags: AddFlags) => (await import('./add.ts')).add(target, flags, io))
+    .action(async (target: string, flags: AddFlags) => {
+      const { add } = await import('./add.ts')
+      setShortRunFlags()
+      await add(target, flags, io)
+    })
   return onlyOnce(command, {
     advice: 'For a second keyword, add a second check with a --name. Statuses and ports are separated by commas.',
   })

@@ -54,6 +54,7 @@ export function targetContext(installation: Installation, io: ToolIo, access: 'r
     lookbackMs: flags['query.lookback-delta'],
     ...(isService && { serverGroupId: serviceGroupId }),
     onSkippedFile,
+    parsed: { ruleFiles: new Map(), targetFiles: new Map() },
     ports: { http: toolPorts.http, clock, random: nodeRandom(), checks: { prober, programs, clock } },
   }
 }

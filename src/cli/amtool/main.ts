@@ -15,7 +15,6 @@ import type { ToolIo } from '../tool/tool-io.ts'
 import { acknowledge, type AcknowledgeFlags } from './acknowledge.ts'
 import { addAlert, queryAlerts } from './alerts.ts'
 import type { AlertQuery, AlertToAdd } from './alerts.ts'
-import { checkConfigs } from './check-config.ts'
 import { connect } from './client.ts'
 import type { Client, Status } from './client.ts'
 import { generatedText } from './completion.ts'
@@ -24,8 +23,6 @@ import { formats, printerOf } from './format.ts'
 import type { Format } from './format.ts'
 import { queryIncidents, showIncident, summarizeIncidents, type IncidentFlags } from './incidents.ts'
 import { withMaintenanceOptions } from './maintenance-flags.ts'
-import { testReceiver } from './receiver-test.ts'
-import { showRoutes, testRoutes } from './routes.ts'
 import {
   addSchedule,
   asksForSchedule,
@@ -38,7 +35,6 @@ import type { Session } from './session.ts'
 import { applySettings, readSettings, settingsFiles } from './settings.ts'
 import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from './silences.ts'
 import type { SilenceChange, SilenceQuery, SilenceToAdd } from './silences.ts'
-import { renderTemplate } from './templates.ts'
 import { localUrl } from '../init/local-service.ts'
 import { environmentOf, expandEnvOption, type ExpandEnvFlag } from '../tool/expand-env-option.ts'
 import { readableDefaults } from '../tool/readable-defaults.ts'
@@ -188,7 +184,8 @@ function buildProgram(io: ToolIo, onResult: (isSuccess: boolean) => void): Comma
     program,
     'check-config [files...]',
     'Checks configuration files and their templates, or standard input if no file is given.',
-    (session, files) => {
+    async (session, files) => {
+      const { checkConfigs } = await import('./check-config.ts')
       const failed = checkConfigs(files.length === 0 ? ['/dev/stdin'] : files, session, toolPorts.clock)
       if (failed > 0) throw new PromhiveError('CONFIG_INVALID', `failed to validate ${failed} file(s)`)
     },
@@ -378,29 +375,36 @@ function configCommands(config: Command, addCommand: AddCommand): void {
     notGiven,
   )
   const configFile = (): string => routes.opts<Record<string, string>>()['config.file']!
-  addCommand(routes, 'show', 'Shows the routing tree.', (session) => showRoutes(configFile(), session), {
-    isDefault: true,
-  })
+  addCommand(
+    routes,
+    'show',
+    'Shows the routing tree.',
+    async (session) => (await import('./routes.ts')).showRoutes(configFile(), session),
+    {
+      isDefault: true,
+    },
+  )
 
   addCommand(
     routes,
     'test [labels...]',
     'Lists the receivers of an alert with these labels.',
-    (session, words, { 'verify.receivers': receivers, tree }: { 'verify.receivers': string; tree: boolean }) =>
-      testRoutes(words, { configFile: configFile(), receivers, tree }, session),
+    async (session, words, { 'verify.receivers': receivers, tree }: { 'verify.receivers': string; tree: boolean }) =>
+      (await import('./routes.ts')).testRoutes(words, { configFile: configFile(), receivers, tree }, session),
   )
     .option('--verify.receivers <names>', 'fail if the receivers differ from these, separated by commas', notGiven)
     .option('--tree', 'show the matching routes as a tree', false)
 }
 
 function templateCommands(template: Command, addCommand: AddCommand): void {
-  addCommand(template, 'render', 'Executes a template.', (session, _, flags: Record<string, unknown>) => {
+  addCommand(template, 'render', 'Executes a template.', async (session, _, flags: Record<string, unknown>) => {
     const options = {
       glob: flags['template.glob'] as string[],
       text: flags['template.text'] as string,
       type: flags['template.type'] as 'text' | 'html',
       data: flags['template.data'] as string,
     }
+    const { renderTemplate } = await import('./templates.ts')
     renderTemplate(options, session, toolPorts.clock)
   })
     .addOption(
@@ -457,6 +461,7 @@ function additionalCommands(program: Command, addCommand: AddCommand): void {
       }
       const { clock, clouds, disk } = toolPorts
       const ports = { clock, clouds, http, mail: nodeMail(), files: disk, environment: process.env }
+      const { testReceiver } = await import('./receiver-test.ts')
       return testReceiver(name, labels, test, session, ports)
     },
   )

@@ -39,6 +39,7 @@ import {
 import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
+import { versionText } from '../version.js'
 import { workersOf } from './workers.ts'
 import { appliesAccessFile } from '../../server/embedded-listeners.ts'
 import { droppedSetupProblem, planStart, restartProblem } from './start.ts'
@@ -93,8 +94,7 @@ export async function serve(
   checkRestart?: RestartCheck,
 ): Promise<number> {
   nameSourcesInStacks()
-  const version = `promhive, version ${buildInfo.version} (node ${process.version})`
-  const parsed = parseServeFlags(argv, { program: 'promhive serve', version })
+  const parsed = parseServeFlags(argv, { program: 'promhive serve', version: versionText(buildInfo.version) })
   if (parsed.kind === 'problem') {
     console.error(parsed.message)
     return parsed.exitCode

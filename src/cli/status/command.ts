@@ -2,6 +2,7 @@
 // in the current directory, or else the service.
 import { Command } from 'commander'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { setShortRunFlags } from '../../core/ports/node/heap-flags.js'
 import { defaultUrl, directoryArguments } from '../init/local-service.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
 import { flagsProblem, startFile } from '../init/start-file.ts'
@@ -56,6 +57,7 @@ export function checkCommand(io: ToolIo, setExitCode: (code: number) => void): C
 
       const { checkService } = await import('../tool/check/service.ts')
       const clone = (await import('../git/clone.ts')).findClone(io)
+      setShortRunFlags()
       // An empty list of flags makes `checkService` check this machine's systemd service
       const fileFlags = clone?.args ?? directoryArguments(io)
       const problem = fileFlags && flagsProblem(fileFlags)

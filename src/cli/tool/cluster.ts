@@ -17,10 +17,7 @@ import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-
 import { describeGone } from '../../replication/replicas/data-loss-logger.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { largest } from '../../core/base/extremes.ts'
-import { denseNotice, hasDenseBlocks } from '../../storage/data-directory/dense-mark.ts'
 import { ApiClient } from './api-client.ts'
-import { reportBackup } from '../backup/report.ts'
-import { backUp } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
@@ -33,7 +30,6 @@ import {
 } from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
-import { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } from './restore-backup.ts'
 import { onlyOnce } from './only-once.ts'
 import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
@@ -163,6 +159,8 @@ export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void)
       'Copies a backup into an empty data directory, on which a server, a Prometheus or a new hive can start.',
     )
     .action(async (backup: string, directory: string) => {
+      const { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } = await import('./restore-backup.ts')
+      const { denseNotice, hasDenseBlocks } = await import('../../storage/data-directory/dense-mark.ts')
       const blocks = await restoreBackup(backup, directory, {
         disk: toolPorts.disk,
         progress: progressBar(io),
@@ -321,6 +319,8 @@ class Hive {
 
   /** Fails if the backup lacks samples, but keeps what it has. */
   async backUp(directory: string): Promise<ExitCode> {
+    const { backUp } = await import('./backup.ts')
+    const { reportBackup } = await import('../backup/report.ts')
     const deps = { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) }
     return reportBackup(directory, await backUp(directory, deps), this.#io)
   }

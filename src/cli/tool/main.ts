@@ -2,20 +2,17 @@
 // exit code.
 import { type Command, CommanderError } from 'commander'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
-import { joinCommand } from '../join/commands.ts'
 import { exitCodes } from './check/io.ts'
-import { clusterCommands } from './cluster.ts'
-import { toolCommands } from './commands.ts'
 import { toolIo, type ToolIo } from './tool-io.ts'
 
 /** Runs a command line, which does not include `tool`. @returns the exit code. */
-export function tool(argv: readonly string[]): Promise<number> {
-  return run(toolCommands, argv)
+export async function tool(argv: readonly string[]): Promise<number> {
+  return run((await import('./commands.ts')).toolCommands, argv)
 }
 
 /** Runs a command line of `promhive cluster`. */
-export function cluster(argv: readonly string[]): Promise<number> {
-  return run(clusterCommands, argv)
+export async function cluster(argv: readonly string[]): Promise<number> {
+  return run((await import('./cluster.ts')).clusterCommands, argv)
 }
 
 /** Runs a command line of `promhive init`, or of a command for the server that it has set up. */
@@ -75,8 +72,8 @@ export async function backup(name: 'backup' | 'restore', argv: readonly string[]
 }
 
 /** Runs a command line of `promhive join`. */
-export function join(argv: readonly string[]): Promise<number> {
-  return run(joinCommand, argv)
+export async function join(argv: readonly string[]): Promise<number> {
+  return run((await import('../join/commands.ts')).joinCommand, argv)
 }
 
 /** Runs a command line of `promhive migrate`. */
@@ -104,6 +101,9 @@ export async function completion(
   const { migrateCommand } = await import('../migrate/command.ts')
   const { statusPageCommand } = await import('../status-page/command.ts')
   const { userCommand } = await import('../user/command.ts')
+  const { joinCommand } = await import('../join/commands.ts')
+  const { toolCommands } = await import('./commands.ts')
+  const { clusterCommands } = await import('./cluster.ts')
   return run(
     (io, setExitCode) =>
       completionCommand(io, async () => ({

@@ -198,6 +198,9 @@ function likelyCause(line: string): string {
   return line.includes('${env:') ? ' (within [ ] and { }, a value with ${env:…} needs quotes)' : ''
 }
 
+/** Thrown to end a conversion after a problem has been reported. */
+const stopSignal = new Error('stop')
+
 type Report = (at: number, message: string) => void
 /** A node, and its size in nodes if every alias were written out. */
 type Converted = Readonly<{ node: YamlNode; size: number }>
@@ -217,8 +220,6 @@ function* convertDocument(
   /** The nodes that are spelled out in the file, without those that aliases repeat. */
   let writtenNodes = 0
   let visitedNodes = 0
-  /** Thrown to end the conversion after a problem has been reported. */
-  const stopSignal = new Error('stop')
   const fail = (at: number, message: string): never => {
     report(at, message)
     throw stopSignal

@@ -1,7 +1,9 @@
 // What the functions of this folder need from their caller, which is a command or the server.
 import type { ConfigSource } from '../../config/config-files.ts'
+import type { KnownRuleFiles } from '../../config/rule-files.ts'
 import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
 import type { Steps } from '../../core/base/steps.ts'
+import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { Http } from '../../core/ports/http.ts'
 import type { Random } from '../../core/ports/random.ts'
 import type { CheckPorts } from '../../ingest/checks/run.ts'
@@ -18,8 +20,16 @@ export type FilesContext = Readonly<{
   serverGroupId?: () => number
   /** With this, a file of targets that is invalid or unreadable is skipped. Without it, such a file is an error. */
   onSkippedFile?: (problem: string) => void
+  /** With this, a file that is read again is parsed again only if it has changed. A server saves the memory instead. */
+  parsed?: ParsedFiles
   ports: Readonly<{ clock: SliceClock }>
 }>
+
+export type ParsedFiles = {
+  ruleFiles: KnownRuleFiles
+  /** By path. */
+  readonly targetFiles: Map<string, Readonly<{ bytes: Uint8Array; groups: TargetGroup[] }>>
+}
 
 export type TargetContext = FilesContext &
   Readonly<{

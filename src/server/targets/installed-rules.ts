@@ -15,9 +15,14 @@ import type { FilesContext } from './context.ts'
 export type InstalledRules = Readonly<{ groups: readonly RuleGroup[]; available: readonly BuiltInRule[] }>
 
 /** Throws if any rule file is invalid, because no reload would succeed then. */
-export function* loadInstalledRules(config: PrometheusConfig, { source }: FilesContext): Steps<InstalledRules> {
+export function* loadInstalledRules(config: PrometheusConfig, { source, parsed }: FilesContext): Steps<InstalledRules> {
   const checks = { ...source, ...ruleChecks(allFeatures), nameValidation: config.global.metricNameValidationScheme }
-  const { groups, problems } = yield* loadRuleFilesSteps(config.ruleFiles, checks, new Map())
+  const { groups, problems, known } = yield* loadRuleFilesSteps(
+    config.ruleFiles,
+    checks,
+    parsed?.ruleFiles ?? new Map(),
+  )
+  if (parsed !== undefined) parsed.ruleFiles = known
   if (problems.length > 0) throw invalidConfig(problems)
   const written = { config, groups, sharedChecksum: 0 }
   return { groups: withBuiltInRules(written).groups, available: builtInRules(ruleSettingsOf(written)) }

@@ -93,12 +93,10 @@ export class TargetFiles {
 
   /** Parses a file of file_sd_configs. */
   #read(file: string): TargetGroup[] {
-    const format = /\.json$/i.test(file) ? 'json' : 'yaml'
-    const groupName = (index: number): string => String(index)
     try {
       // Another command may have removed the file since it was listed
       const bytes = unlessAbsent(() => this.#context.source.readFile(file))
-      return bytes === null ? [] : parseTargetGroups(bytes, format, groupName)
+      return bytes === null ? [] : this.#parse(file, bytes)
     } catch (thrown) {
       const problem = `cannot read ${file}: ${messageOf(thrown)}`
       const { onSkippedFile } = this.#context
@@ -106,6 +104,18 @@ export class TargetFiles {
       onSkippedFile(problem)
       return []
     }
+  }
+
+  #parse(file: string, bytes: Uint8Array): TargetGroup[] {
+    const knownFiles = this.#context.parsed?.targetFiles
+    const known = knownFiles?.get(file)
+    if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.groups
+
+    const format = /\.json$/i.test(file) ? 'json' : 'yaml'
+    const groupName = (index: number): string => String(index)
+    const groups = parseTargetGroups(bytes, format, groupName)
+    knownFiles?.set(file, { bytes, groups })
+    return groups
   }
 
   /** Whether the target's file is in one of the directories to which `promhive add` writes. */

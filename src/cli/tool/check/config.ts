@@ -245,39 +245,45 @@ function targetFileProblems(
   })
 }
 
-/** The problems in the existing target files of all scrape jobs. */
-export const scrapeFileProblems = (config: PrometheusConfig, io: CheckIo): string[] =>
-  inspectScrapeFiles(config, jobProblems, io)
-
-/** Names the targets in valid files that their job drops only because they lack the label of a check. */
-export const unmarkedCheckWarnings = (config: PrometheusConfig, io: CheckIo): string[] =>
-  inspectScrapeFiles(config, unmarkedChecks, io)
+/**
+ * Checks the existing target files of all scrape jobs. The warnings name the targets that their job drops only because
+ * they lack the label of a check.
+ */
+export function inspectScrapeFiles(
+  { scrapeJobs }: PrometheusConfig,
+  io: CheckIo,
+): Readonly<{ problems: string[]; warnings: string[] }> {
+  const warnings: string[] = []
+  const problems = scrapeJobs.flatMap(({ options, discovery }) => {
+    const owner = `scrape job ${quote(options.jobName)}`
+    const patterns = discovery.flatMap((section) => (section.kind === 'file' ? section.files : []))
+    // The server ignores a dangling link, such as the lock file of Emacs
+    const files = patterns.flatMap((pattern) => io.glob(pattern)).filter((file) => io.exists(file))
+    return files.flatMap((file) => {
+      const check = (group: TargetGroup): readonly string[] => {
+        for (const why of unmarkedChecks(options, group)) warnings.push(`${owner}: ${file}: ${why}`)
+        return jobProblems(options, group)
+      }
+      return problemsInTargetFile(file, owner, check, io)
+    })
+  })
+  // Several jobs may read one file
+  return { problems: [...new Set(problems)], warnings: [...new Set(warnings)] }
+}
 
 function unmarkedChecks(options: JobOptions, group: TargetGroup): string[] {
+  // Only relabelling drops targets
+  if (options.relabelRules.length === 0) return []
   const relabeling = compileRelabel(options.relabelRules)
+  const unmarked = populateGroup(options, relabeling, group)
+  if (!unmarked.some((populated) => 'dropped' in populated)) return []
+
   const marked = populateGroup(options, relabeling, { ...group, labels: withLabel(group.labels, checkLabel, 'true') })
-  return populateGroup(options, relabeling, group).flatMap((populated, i) => {
+  return unmarked.flatMap((populated, i) => {
     if (!('dropped' in populated) || !('target' in marked[i]!)) return []
     const address = redactUrl(labelValue(group.targets[i]!, '__address__'))
     return [`${address} is not checked, because it lacks the label ${checkLabel}: "true"`]
   })
-}
-
-function inspectScrapeFiles(
-  { scrapeJobs }: PrometheusConfig,
-  inspect: (options: JobOptions, group: TargetGroup) => readonly string[],
-  io: CheckIo,
-): string[] {
-  const problems = scrapeJobs.flatMap(({ options, discovery }) => {
-    const owner = `scrape job ${quote(options.jobName)}`
-    const check = (group: TargetGroup): readonly string[] => inspect(options, group)
-    const patterns = discovery.flatMap((section) => (section.kind === 'file' ? section.files : []))
-    // The server ignores a dangling link, such as the lock file of Emacs
-    const files = patterns.flatMap((pattern) => io.glob(pattern)).filter((file) => io.exists(file))
-    return files.flatMap((file) => problemsInTargetFile(file, owner, check, io))
-  })
-  // Several jobs may read one file
-  return [...new Set(problems)]
 }
 
 function problemsInTargetFile(

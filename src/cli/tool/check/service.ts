@@ -26,7 +26,7 @@ import { becomeServiceUser } from '../../init/service-user.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { notificationWarnings } from '../../notify/warnings.ts'
 import { checkAccess } from '../access.ts'
-import { scrapeFileProblems, unmarkedCheckWarnings } from './config.ts'
+import { inspectScrapeFiles } from './config.ts'
 import { checkServerDashboards } from './dashboards.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
 import { exposedSecretWarnings, restartAdvice, syntaxFindings } from './service-variables.ts'
@@ -129,9 +129,11 @@ async function checkFiles(
   const source = { ...io, env }
   const loaded = loadUsable(settings, source)
   report(settings.configFile, loaded.warnings, loaded.config.variables.secretNames)
-  const targetProblems = isStrict ? scrapeFileProblems(loaded.config, io) : []
+  const { problems: targetProblems = [], warnings: targetWarnings = [] } = isStrict
+    ? inspectScrapeFiles(loaded.config, io)
+    : {}
   for (const problem of targetProblems) io.printError(`FAILED: ${problem}`)
-  if (isStrict && targetProblems.length === 0) printWarnings(unmarkedCheckWarnings(loaded.config, io), io)
+  if (targetProblems.length === 0) printWarnings(targetWarnings, io)
   if (loaded.retention !== undefined)
     report(
       loaded.retention.file,

@@ -86,6 +86,14 @@ export function setLightFlags() {
 }
 
 /**
+ * For a command that has loaded all its code, and works for about a second. TurboFan would add a third to its CPU time,
+ * for code that is ready too late.
+ */
+export function setShortRunFlags() {
+  v8().setFlagsFromString('--no-turbofan')
+}
+
+/**
  * Runs a task without the flags of a light process, so that V8 accepts compiled code.
  * Other processes set their flags later, and must not change them here, because flags apply to all threads.
  * @template T

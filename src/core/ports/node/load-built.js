@@ -20,6 +20,8 @@ const { crc32 } = process.getBuiltinModule('node:zlib')
  * its own at its end. `never` turns storing off, as in the Debian package.
  */
 const storeTrigger = process.env['PROMHIVE_KEEP_CODE_WHEN']
+/** The build runs several commands that share files, and each adds its functions to the stored code. */
+const isBuild = storeTrigger !== undefined && storeTrigger !== 'never'
 /** Without `storeTrigger`, the main thread stores its code after this time, and other threads after twice as long. */
 const storeAfterMs = 15_000
 const triggerPollMs = 50
@@ -58,7 +60,8 @@ function load(url) {
         importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
       }),
   )
-  if (cachedData === undefined || script.cachedDataRejected === true) storeCodeLater(path, script, sourceCrc)
+  const lacksCode = cachedData === undefined || script.cachedDataRejected === true
+  if (lacksCode || isBuild) storeCodeLater(path, script, sourceCrc)
   if (cachedData !== undefined) freeBuffer(cachedData)
 
   const builtModule = { exports: {} }
