@@ -264,6 +264,12 @@ export class Alertmanager {
       dispatcher.tree.match(labels).some(({ receiver }) => (receivers.get(receiver)?.length ?? 0) > 0),
     )
   }
+  /** Whether any receiver was paged for the alert, and not yet for its end. */
+  hasPaged(alert: Alert): boolean {
+    return this.#configsFor(this.#tenantOf(alert.identity.labels)).some(({ dispatcher, pipeline }) =>
+      dispatcher.groupsOf(alert).some((group) => pipeline.hasPaged(group, alert)),
+    )
+  }
   #tenantOf(labels: Labels): string {
     return labelValue(labels, this.#tenancy.label)
   }

@@ -1,5 +1,6 @@
 // Lets the rules of a server use its embedded Alertmanager without HTTP: they post alerts to it, and read back which of
 // their alerts it holds as firing.
+import type { Alert } from '../../src/alerting/alertmanager/alerts/alert.ts'
 import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
 import { isMutedBroadly } from '../../src/alerting/alertmanager/muting/silence-scope.ts'
 import { silenceState } from '../../src/alerting/alertmanager/shared-state.ts'
@@ -20,7 +21,7 @@ export type OwnAlertmanager = StoredAlerts &
     take: (alerts: readonly OutgoingAlert[]) => boolean
     /** Whether the routes send an alert with these labels to a receiver that has an integration. */
     reachesIntegration: (labels: Labels) => boolean
-    /** Whether an alert with these labels is silenced now, but by no silence that was made for its target. */
+    /** Whether an alert with these labels is silenced before it has paged, by no silence made for its target. */
     isMutedBroadly: (labels: Labels) => boolean
     /** The last deliveries of each integration. */
     deliveries: () => readonly IntegrationDeliveries[]
@@ -43,16 +44,20 @@ export function ownAlertmanager(
   lacksAlerts: boolean,
   { logger, metrics }: Readonly<{ logger: Logger; metrics: MetricsRegistry }>,
 ): OwnAlertmanager {
-  const isFiring = ({ labels }: OutgoingAlert): boolean => {
+  const firingAlert = (labels: Labels): Alert | null => {
     const stored = alertmanager.store.get(alertmanager.store.identityOf(labels))
-    return stored !== undefined && !hasEnded(stored)
+    return stored === undefined || hasEnded(stored) ? null : stored
   }
   return {
     lacksAlerts,
     reachesIntegration: (labels) => alertmanager.reachesIntegration(labels),
     isMutedBroadly(labels) {
       const matching = alertmanager.silences.matching(labels)
-      return isMutedBroadly(matching.filter((silence) => silenceState(silence, alertmanager.nowMs()) === 'active'))
+      const active = matching.filter((silence) => silenceState(silence, alertmanager.nowMs()) === 'active')
+      if (!isMutedBroadly(active)) return false
+      // Whoever was paged knows of the outage, and often answers with a silence of just the alert's name
+      const alert = firingAlert(labels)
+      return alert === null || !alertmanager.hasPaged(alert)
     },
     deliveries: () => alertmanager.deliveries.list(),
     endFailure: (integration) => alertmanager.deliveries.dismissFailure(integration),
@@ -64,7 +69,7 @@ export function ownAlertmanager(
       // An expired alert has not been confirmed by its rule for long, and may have ended. So it may extend an alert
       // that is already firing, but must not start one.
       const posted = alerts
-        .filter((alert) => alert.hasExpired !== true || isFiring(alert))
+        .filter((alert) => alert.hasExpired !== true || firingAlert(alert.labels) !== null)
         .map(({ startsAtMs, endsAtMs, hasExpired: _, ...fields }) => ({
           ...fields,
           startsAt: momentOf(startsAtMs),

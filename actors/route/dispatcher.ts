@@ -49,6 +49,11 @@ export class Dispatcher {
     return Array.from(this.#actors.values(), (actor) => actor.groups()).flat()
   }
 
+  /** The existing groups to which an alert belongs. */
+  groupsOf({ identity: { labels } }: Alert): AlertGroup[] {
+    return this.tree.match(labels).flatMap((route) => this.#actors.get(route)!.groupOf(labels) ?? [])
+  }
+
   /** Flushes the group with this key ahead of its schedule. Resolves to false if there is no such group. */
   async flushNow(key: string): Promise<boolean> {
     const wasFound = await Promise.all(Array.from(this.#actors.values(), (actor) => actor.flushNow(key)))

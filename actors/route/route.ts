@@ -11,7 +11,7 @@ import type { Route } from '../../src/alerting/alertmanager/routing/route.ts'
 import { assert } from '../../src/core/base/assert.ts'
 import { pushTo } from '../../src/core/base/multi-map.ts'
 import { hourMs } from '../../src/core/base/time/units.ts'
-import { labelsKey } from '../../src/core/model/labels.ts'
+import { labelsKey, type Labels } from '../../src/core/model/labels.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -72,6 +72,11 @@ export class RouteActor implements RouteWork {
 
   groups(): AlertGroup[] {
     return Array.from(this.#entries.values(), ({ group }) => group)
+  }
+
+  /** The group to which an alert with these labels belongs, if that exists. */
+  groupOf(labels: Labels): AlertGroup | undefined {
+    return this.#entries.get(labelsKey(this.route.groupLabels(labels)))?.group
   }
 
   /** Adds an alert. After all alerts of a request, `commit` must be called. */

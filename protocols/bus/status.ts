@@ -154,6 +154,8 @@ export type AlertingRuleStatus = RuleCommon &
   }>
 export type AlertStatus = Readonly<{
   labels: Labels
+  /** Set if its target was changed since it began: the labels that it would get now. */
+  presentLabels?: Labels
   annotations: Labels
   state: 'inactive' | 'pending' | 'firing'
   activeAtMs: number

@@ -217,9 +217,16 @@ function alertingStatusOf(rule: Rule, alerting: NonNullable<Rule['alerting']>): 
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue
-    const { labels, state, activeAtMs, keepFiringSinceMs, value } = alert
-    const annotations = annotationsWithOutage(alert)
-    alerts.push({ labels, annotations, state, activeAtMs, keepFiringSinceMs: keepFiringSinceMs ?? 0, value })
+    const { labels, renamed, state, activeAtMs, keepFiringSinceMs, value } = alert
+    alerts.push({
+      labels,
+      ...(renamed !== undefined && { presentLabels: renamed.labels }),
+      annotations: annotationsWithOutage(alert),
+      state,
+      activeAtMs,
+      keepFiringSinceMs: keepFiringSinceMs ?? 0,
+      value,
+    })
   }
   const wasEvaluated = rule.lastEvaluationMs !== 0
   return {

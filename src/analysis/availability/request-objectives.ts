@@ -153,7 +153,13 @@ class ObjectiveReader {
       const valueOf: Select = (metric, agoMs) => `sum by (${keyLabels}) (${select(metric, agoMs)} >= 0 < Inf)`
       const remainderAt = (agoMs: number): string => `(${valueOf(remainder, agoMs)} or 0 * ${valueOf(rate)})`
       const part = `${valueOf(rate)} * ${stepMs / 1000}`
-      return stepMs === minuteMs ? `${part} + ${remainderAt(0)} - ${remainderAt(stepMs)}` : part
+      if (stepMs !== minuteMs) return part
+
+      // After the server has stopped, the steps go on seeing its last rate, which would count those requests twice.
+      // So a step counts only if it has a sample, or the next one follows soon
+      const aheadMs = recordedMinutes * minuteMs
+      const samples = `count_over_time(${select(`${rate}[${stepMs + aheadMs}ms]`, -aheadMs)})`
+      return `(${part} + ${remainderAt(0)} - ${remainderAt(stepMs)}) and sum by (${keyLabels}) (${samples})`
     })
     return `sum_over_time(${counts})`
   }

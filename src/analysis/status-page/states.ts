@@ -59,7 +59,7 @@ export function outageAlerts(
       ({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true',
     )
     .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert })))
-  const byTarget = Map.groupBy(alerts, ({ alert }) => keyOf(nameOf(alert)))
+  const byTarget = Map.groupBy(alerts, ({ alert }) => keyOf(nameOf({ labels: alert.presentLabels ?? alert.labels })))
 
   return (name, alertNames) => {
     // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site

@@ -82,11 +82,14 @@ it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])('an outage pa
 })
 
 it.for([
-  [{ alertname: 'PortDown' }, [fast]],
-  [{ job: 'node' }, [fast]],
-  [{ alertname: 'PortDown', instance: 'db' }, []],
-  [{ machine: 'db-1' }, []],
-] as const)('pages in place of a check that has the silence %o: %o', async ([silenced, pages]) => {
+  { silenced: 'alertname=PortDown', pages: [fast] },
+  { silenced: 'job=node', pages: [fast] },
+  { silenced: 'team=shop job=node', pages: [fast] },
+  { silenced: 'alertname=PortDown instance=~.+', pages: [fast] },
+  { silenced: 'alertname=PortDown instance=db', pages: [] },
+  { silenced: 'machine=db-1', pages: [] },
+  { silenced: 'alertname=PortDown', isAfterPage: true, pages: [] },
+])('pages in place of a silenced check: %o', async ({ silenced, isAfterPage = false, pages }) => {
   const failure = { cause: 'connection refused', detail: '' }
   const connect = vi.spyOn(idlePorts.prober, 'connect')
   connect.mockResolvedValue({ failure, phasesMs: {}, ip: '', handshakes: [] } as never)
@@ -101,15 +104,17 @@ it.for([
   const server = watch(targets, { rules: [] })
   server.install(JSON.stringify({ groups: [...groups, { name: 'shop', objectives }] }))
   await server.begin(20)
+  if (isAfterPage) await server.pass(2 * 60)
 
   const { world } = server
-  const matcherSets = [Object.entries(silenced).map(([name, value]) => ({ name, kind: '=', value }) as const)]
+  const matchers = silenced.split(' ').map((matcher) => matcher.split(/(=~?)/))
+  const matcherSets = [matchers.map(([name, kind, value]) => ({ name, kind, value }))]
   const times = { startsAtMs: null, endsAtMs: world.clock.nowMs() + 3_600_000 }
   const silence = { id: '', createdBy: 'ann', comment: 'known', annotations: {}, matcherSets, ...times }
   await world.run(world.server('a')!.alertmanager!.alertmanager.silences.set(silence))
   await server.pass(4 * 60)
 
-  expect(server.messages.db).toEqual([])
+  expect(server.messages.db.map(({ status }) => status)).toEqual(isAfterPage ? ['firing'] : [])
   expect(server.messages.shop.map(({ labels }) => labels.alertname)).toEqual(pages)
   const running = await world.run(world.server('a')!.roles.control.request(channels.ruleGroups, null))
   const rules = running.flat().flatMap((group) => group.rules)
@@ -134,6 +139,16 @@ it('pages although its label `instance` is the former name of a target', async (
   expect(server.messages.old.map(({ labels }) => labels.alertname)).toEqual([fast])
 })
 
+/** The figure of the only objective, and that of its counters. */
+async function successPercents(world: ReturnType<typeof watch>['world']): Promise<[number, number]> {
+  const nowMs = Math.floor(world.clock.nowMs())
+  const query = (expr: string) => world.server('a')!.roles.queries.ruleQuery(expr, nowMs, new Cancel())
+  const period = { startMs: nowMs - 3_600_000, endMs: nowMs, timezone: 'UTC' }
+  const [listed] = await world.run(listRequestObjectives(period, { running: [], query, tenantLabel: '', nowMs }))
+  const { values } = await world.run(query('100 - 100 * failures_total / requests_total'))
+  return [listed.successPercent!, values[0]]
+}
+
 it.for([
   ['rrr........', 11],
   ['.......rrrr', 11],
@@ -145,12 +160,23 @@ it.for([
   await server.begin(30)
   await server.pass(minutes * 60)
 
-  const { world } = server
-  const nowMs = Math.floor(world.clock.nowMs())
-  const query = (expr: string) => world.server('a')!.roles.queries.ruleQuery(expr, nowMs, new Cancel())
-  const period = { startMs: nowMs - 3_600_000, endMs: nowMs, timezone: 'UTC' }
-  const [listed] = await world.run(listRequestObjectives(period, { running: [], query, tenantLabel: '', nowMs }))
-  const { values } = await world.run(query('100 - 100 * failures_total / requests_total'))
+  const [figure, ofCounters] = await successPercents(server.world)
   // The rules may be one scrape behind the counters
-  expect(Math.abs(listed.successPercent! - values[0])).toBeLessThan(100 / (minutes * 4))
+  expect(Math.abs(figure - ofCounters)).toBeLessThan(100 / (minutes * 4))
+})
+
+it('counts the last requests before a long stop only once', async () => {
+  const objective = { name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total' }
+  const server = watch({ shop: targetOf({ history: '........rr', pages: [] }) }, { rules: [] })
+  server.install(JSON.stringify({ groups: [{ name: 'shop', labels: { instance: 'shop' }, objectives: [objective] }] }))
+  await server.begin(30)
+  await server.pass(10 * 60)
+  const { world } = server
+  await world.run(world.stopNode('a'))
+  await server.pass(15 * 60)
+  world.startNode('a')
+  await server.pass(2 * 60)
+
+  const [figure, ofCounters] = await successPercents(world)
+  expect(Math.abs(figure - ofCounters)).toBeLessThan(100 / (12 * 4))
 })

@@ -103,6 +103,11 @@ export class Pipeline {
     return latestMs
   }
 
+  /** Whether the notification log shows that an integration of the group was paged for the alert. */
+  hasPaged(group: AlertGroup, { identity }: Alert): boolean {
+    return this.#destinationsOf(group).some(({ log }) => log.lookUp(group.key)?.firing.includes(identity.hash))
+  }
+
   /**
    * How long time intervals will still mute a group that was muted at its last flush. Null if the group is not muted,
    * or stays muted for longer than `withinMs`.
