@@ -19,8 +19,8 @@ const names = Array.from({ length: 20 }, (_, i) => `series_${i}`)
 const demand = { priority: priorities.client, signal: new Cancel(), timeoutMs: 60_000, advice: '' }
 
 /** `control.delayMs` delays the messages to workers, and `control.onStart` may replace the program of the next one. */
-async function begin(more = {}) {
-  const inner = simulatedCompute(8)
+async function begin(more = {}, cores = 8) {
+  const inner = simulatedCompute(cores)
   const control = { delayMs: 0, onStart: (entry) => entry, starts: 0 }
   const compute = {
     ...inner,
@@ -279,6 +279,21 @@ it.each(['within minutes', 'at a restart'])('adds workers for slow queries, and 
   if (when === 'at a restart') world.crash()
   else await world.clock.advance(idleMs.bursts.first + 70_000)
   expect((when === 'at a restart' ? await world.open() : storage).workers.count).toBe(1)
+})
+
+it('on two cores, adds a worker after queries that have waited for each other, and gives it back', async () => {
+  const begun = await begin({ workers: 2 }, 2)
+  const { world, storage, workers, append, expectWhole } = begun
+  startScaling(storage)
+  await runSlowQueries(begun, 8, 6_100)
+  expect(workers.count).toBe(1)
+
+  for (const [waitMs, count] of [[4_000, 2], [idleMs.bursts.first + 70_000, 1]]) {
+    await world.clock.advance(waitMs)
+    expect(workers.count).toBe(count)
+    await append()
+    await expectWhole()
+  } // prettier-ignore
 })
 
 it('adds workers for repeated backlogs, starts with them next time, and gives them back when they have long been idle', async () => {

@@ -22,6 +22,7 @@ import { signOfSidecar, warnOfDenseBlocks } from './sidecar.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../core/ports/node/garbage/collect-garbage.ts'
+import { trimAllocator } from '../../core/ports/node/garbage/trim-allocator.ts'
 import { residentBytes } from '../../core/ports/node/resident-memory.ts'
 import { isDenseByDefault, isNewDirectory, recordDenseDefault } from '../../storage/data-directory/dense-default.ts'
 import type { ReplayProgress } from '../../storage/shards/main/workers-options.ts'
@@ -129,6 +130,7 @@ export function openNodeStorage(
       logger,
       replay,
       collectGarbage,
+      trimAllocator,
       readRules,
       freeBytes: () => settings.memory.limitBytes - residentBytes(),
       onRecovering: recovering.resolve,

@@ -11,7 +11,7 @@ import { snapshotSizes } from '../../storage/shards/shared/shard-files.ts'
 import type { StorageOptions } from './storage-options.ts'
 import { readWorkerCount, writeWorkerCount } from '../../storage/data-directory/worker-count.ts'
 
-type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger }>
+type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger; trimAllocator?: () => void }>
 
 /**
  * With scaling, a storage starts with as many workers as the last run had, or with more if the stored series need them.
@@ -35,7 +35,7 @@ export function initialWorkerCount(
 /** Returns a function that stops the scaling. */
 export function startScaling(
   { workers: workersMax, scaling, dataDirectory }: StorageOptions,
-  { disk, clock, compute, logger }: Ports,
+  { disk, clock, compute, logger, trimAllocator }: Ports,
   parts: Pick<ScalingDependencies, 'workers' | 'isolation'> & Readonly<{ appender: LogAppender }>,
 ): () => void {
   if (scaling === undefined || workersMax === 1) return () => {}
@@ -45,6 +45,7 @@ export function startScaling(
     ...parts,
     clock,
     logger,
+    trimAllocator,
     limits: () => ({ workersMax, shards: parts.appender.shards, cores }),
     cpuMs: () => compute.cpuMs(),
     remember: (workers) => writeWorkerCount(disk, dataDirectory, workers, logger),

@@ -83,6 +83,8 @@ export type StorageDependencies = Readonly<{
   onRecovering?: () => void
   /** Runs a full garbage collection in the main thread. */
   collectGarbage?: CollectGarbage
+  /** Returns the allocator's free memory to the system, for all threads. */
+  trimAllocator?: () => void
   /** Measures how far the process is below its memory limit; negative above it. */
   freeBytes?: () => number
   /** Reads a file of retention rules as it is now. */
@@ -342,12 +344,14 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         stopScaling = startScaling(options, deps, { workers, isolation, appender })
       },
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
-      maintain() {
+      async maintain() {
         // Returns the memory of finished queries in the main thread
-        workers.queryMemory.trim()
+        const hasBurstEnded = workers.queryMemory.trim()
         // Nothing is maintained while the directory is gone. A new file of the log would land below the mount point,
         // and be hidden when the volume returns
-        return hive === undefined && directoryWatch.isGone() ? Promise.resolve() : maintenance.run(settings)
+        if (hive !== undefined || !directoryWatch.isGone()) await maintenance.run(settings)
+        // By now, the workers have freed their memory too
+        if (hasBurstEnded) deps.trimAllocator?.()
       },
       problems: () => ({
         directoryGone: directoryWatch.isGone(),

@@ -122,12 +122,14 @@ export class ThreadMemory {
   /**
    * Returns memory to the system after a burst of clients' queries has ended. To be called about once a minute.
    * @param dropCaches empties further caches that queries have filled.
+   * @returns whether a burst has ended.
    */
-  shrinkAfterBurst(dropCaches?: () => void): void {
-    if (!this.bursts.check()) return
+  shrinkAfterBurst(dropCaches?: () => void): boolean {
+    if (!this.bursts.check()) return false
     threadCaches.selections.clear()
     dropCaches?.()
     this.#collect?.('shrink')
+    return true
   }
 
   #exceedsShare(bytes: number): boolean {

@@ -147,10 +147,10 @@ export class MemoryQueue {
     return Array.from(this.#running).filter(({ hold }) => hold !== null)
   }
 
-  /** To be called now and then: returns the memory of finished queries in the main thread. */
-  trim(): void {
+  /** To be called now and then: frees the memory of finished queries in the main thread. True if a burst has ended. */
+  trim(): boolean {
     this.#thread.trim()
-    this.#thread.shrinkAfterBurst()
+    return this.#thread.shrinkAfterBurst()
   }
 
   status(): QueryMemoryStatus {

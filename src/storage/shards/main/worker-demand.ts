@@ -1,14 +1,16 @@
 // Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every
 // query, so a node has one until series, waiting queries or a backlog of records call for more.
 //
-// For series and records, the number rises at once; for queries, after some seconds of slow ones. It falls after an
-// idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the larger one counts:
+// For series and records, the number rises at once; for queries, after some seconds of slow ones (slow-queries.ts).
+// It falls after an idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the
+// larger one counts:
 // - `bursts`, such as queries or a backfill, have a short idle time.
 // - `ingestion`, for series and recurring backlogs of records, has a long one.
 //
 // Load is measured over short windows of time (worker-load.ts). A task is a query's request or a batch of records.
 import { hourMs } from '../../../core/base/time/units.ts'
-import { loadWindowMs, type LoadWindow } from './worker-load.ts'
+import { SlowQueries } from './slow-queries.ts'
+import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
 export const seriesOfOneWorker = 500_000
@@ -21,16 +23,8 @@ const saturatedShare = 0.8
  * multiplies its cost, and even twenty such queries at a time stay below this limit.
  */
 const slowTaskMs = { query: 1_000, records: 200 }
-/**
- * How long slow queries must have kept all workers busy before workers are added. A change costs some seconds, because
- * queries start again and the new workers' code is cold.
- */
-const slowQueriesMs = 4_500
-/**
- * With fewer cores, queries add no workers. On two cores, a second worker saves only about a quarter of the wait, and
- * the allocator keeps 50 to 100 MiB after the worker has been removed again.
- */
-const coresForQueriesMin = 3
+/** Queries wait for each other if each worker has this many on average. */
+const queuedQueriesMin = 2
 /** Workers that apply records for this share of a window are overloaded by these, even if queries take longer. */
 const ingestingShare = 1 / 3
 /** Workers stay while they have at least this share of the work or the series that would add them. */
@@ -42,8 +36,11 @@ const keptShare = 0.5
 export const coldBacklogsMax = 3
 /** Backlogs within this time after the first one are the same burst. */
 const burstMs = 60_000
-/** A core counts as idle if the process uses less than this share of it. */
-const idleCoreShare = 0.5
+/**
+ * How much of a core must be idle for more workers to help. Less will do if queries wait for each other, because their
+ * first seconds also keep V8's compiler busy.
+ */
+const idleCoresMin = { usual: 0.5, queued: 0.25 }
 /** How long workers must be unneeded before they are removed: at first, and at most after doubling. */
 export const idleMs = {
   ingestion: { first: 30 * 60_000, max: 8 * hourMs },
@@ -79,8 +76,8 @@ export class WorkerDemand {
   reason: 'series' | 'load' | 'idle' = 'idle'
   readonly #ingestion: Need
   readonly #bursts: Need
-  /** The times of the recent windows that count towards `slowQueriesMs`. */
-  #slowWindowsMs: number[] = []
+  /** Added workers would not be kept between queries that are further apart. */
+  readonly #slowQueries = new SlowQueries(idleMs.bursts.max)
   /** The number of windows so far in which records had a backlog. */
   #backlogWindows = 0
   /** The time of the first backlog after the ignored ones, or after a long time without any; Infinity until then. */
@@ -97,6 +94,11 @@ export class WorkerDemand {
     return Math.max(this.#ingestion.workers, this.#bursts.workers)
   }
 
+  /** Whether `wanted` will rise as soon as the load pauses. `noteSeries` detects that. */
+  get awaitsLull(): boolean {
+    return this.#slowQueries.awaitsLull
+  }
+
   /** The number that it should start with next time. */
   get wantedAtStart(): number {
     return this.#ingestion.workers
@@ -108,11 +110,10 @@ export class WorkerDemand {
    * @param workers the number that ran during the window.
    */
   noteLoad(window: LoadWindow, workers: number, limits: WorkerLimits, nowMs: number): void {
-    const { busy, cores, applying, slowestMs } = window
+    const { busy, cores, applying, queries, slowestMs } = window
     // Busy workers count only as far as the CPU usage confirms it. Those that wait for a disk or for a core gain
     // nothing from more threads
     const effectiveWorkers = Math.min(busy, cores / saturatedShare)
-    const hasIdleCore = cores < limits.cores - idleCoreShare
     const isSaturated = effectiveWorkers >= workers * saturatedShare
     const hasSlowTask = slowestMs.query >= slowTaskMs.query || slowestMs.records >= slowTaskMs.records
     const isOverloaded = isSaturated && hasSlowTask
@@ -129,35 +130,33 @@ export class WorkerDemand {
 
     // Overload raises one need to the maximum: `ingestion` if backlogs recur, and otherwise `bursts`
     const isRecurringBacklog = isBacklog && nowMs - this.#firstBacklogMs > burstMs
-    const raisedNeed = isRecurringBacklog ? this.#ingestion : this.#bursts
-    const workersMax = usefulWorkers(Infinity, limits)
-    if (isOverloaded && hasIdleCore) {
+    if (isOverloaded) {
+      this.#slowQueries.noteOverload(nowMs)
       // Records need no merging, so more workers always apply them sooner. That also helps the queries between them
       const isIngesting = isBacklog || applying >= workers * ingestingShare
-      const needsMore = isIngesting || this.#countSlowQueries(limits, nowMs)
-      if (needsMore) {
-        const hasRisen = raisedNeed.raise(workersMax, nowMs)
-        if (hasRisen) this.reason = 'load'
-      }
+      const isQueued = queries >= workers * queuedQueriesMin
+      const idleCores = limits.cores - cores
+      const needsMore =
+        (isIngesting && idleCores > idleCoresMin.usual) ||
+        (idleCores > idleCoresMin[isQueued ? 'queued' : 'usual'] &&
+          this.#slowQueries.count({ endMs: nowMs, isQueued }, limits.cores))
+      if (needsMore) this.#raiseForLoad(isRecurringBacklog ? this.#ingestion : this.#bursts, limits, nowMs)
     }
 
     const stillNeeded = isOverloaded ? workers : workersForLoad(effectiveWorkers, limits)
     for (const need of [this.#ingestion, this.#bursts]) need.keep(stillNeeded, nowMs)
   }
 
-  /** Counts a window of slow queries. Returns true, and starts counting anew, once they call for more workers. */
-  #countSlowQueries({ cores }: WorkerLimits, nowMs: number): boolean {
-    if (cores < coresForQueriesMin) return false
-
-    // Added workers would not be kept between queries that are further apart
-    this.#slowWindowsMs = [...this.#slowWindowsMs.filter((windowMs) => nowMs - windowMs <= idleMs.bursts.max), nowMs]
-    if (this.#slowWindowsMs.length * loadWindowMs < slowQueriesMs) return false
-    this.#slowWindowsMs = []
-    return true
+  #raiseForLoad(need: Need, limits: WorkerLimits, nowMs: number): void {
+    this.#slowQueries.reset()
+    const hasRisen = need.raise(usefulWorkers(Infinity, limits), nowMs)
+    if (hasRisen) this.reason = 'load'
   }
 
   /** Must be called regularly, because it also reduces `wanted`. */
   noteSeries(series: number, limits: WorkerLimits, nowMs: number): void {
+    if (this.#slowQueries.isDue(nowMs)) this.#raiseForLoad(this.#bursts, limits, nowMs)
+
     const wantedBefore = this.wanted
     this.#ingestion.raise(workersForSeries(series, limits), nowMs)
     this.#ingestion.keep(workersForSeries(series / keptShare, limits), nowMs)

@@ -14,15 +14,18 @@ export type LoadWindow = Readonly<{
   cores: number
   /** The mean number of workers that were applying records. */
   applying: number
+  /** The mean number of requests of queries that workers were running or had queued. */
+  queries: number
   /** For each kind of task, the longest time that one has taken, or has been waiting so far. */
   slowestMs: Readonly<Record<TaskKind, number>>
 }>
 
 type Task = Readonly<{ kind: TaskKind; sinceMs: number }>
-/** The window being measured. `cpuMs` is the CPU time at its start, and `busyMs` is summed up to `countedMs`. */
+/** The window being measured. `cpuMs` is the CPU time at its start, and the others are summed up to `countedMs`. */
 type OpenWindow = Readonly<{ startMs: number; cpuMs: number; slowestMs: Record<TaskKind, number> }> & {
   countedMs: number
   busyMs: number
+  queriesMs: number
   applyingMs: number
 }
 
@@ -31,6 +34,7 @@ export class WorkerLoad {
   readonly #tasks = new Set<Task>()
   /** The number of tasks of each worker that has any. */
   readonly #taskCounts = new Map<number, number>()
+  #queryTasks = 0
   #listener: Readonly<{ cpuMs: () => number; onWindow: (window: LoadWindow) => void }> | null = null
   #window: OpenWindow | null = null
   #timer: Timer | null = null
@@ -49,6 +53,7 @@ export class WorkerLoad {
     if (this.#listener === null) return () => {}
     const task = { kind, sinceMs: this.#advance() }
     this.#tasks.add(task)
+    if (kind === 'query') this.#queryTasks++
     this.#taskCounts.set(worker, (this.#taskCounts.get(worker) ?? 0) + 1)
     this.#updateTimer()
 
@@ -57,6 +62,7 @@ export class WorkerLoad {
       const { slowestMs } = this.#window!
       slowestMs[kind] = Math.max(slowestMs[kind], tookMs)
       this.#tasks.delete(task)
+      if (kind === 'query') this.#queryTasks--
       const remainingTasks = this.#taskCounts.get(worker)! - 1
       if (remainingTasks > 0) this.#taskCounts.set(worker, remainingTasks)
       else this.#taskCounts.delete(worker)
@@ -83,6 +89,7 @@ export class WorkerLoad {
     if (window !== null) {
       const busyWorkers = this.#taskCounts.size
       window.busyMs += (nowMs - window.countedMs) * busyWorkers
+      window.queriesMs += (nowMs - window.countedMs) * this.#queryTasks
       window.countedMs = nowMs
       if (nowMs - window.startMs < loadWindowMs) return nowMs
     }
@@ -93,6 +100,7 @@ export class WorkerLoad {
       cpuMs: cpuMs(),
       countedMs: nowMs,
       busyMs: 0,
+      queriesMs: 0,
       applyingMs: 0,
       slowestMs: { query: 0, records: 0 },
     }
@@ -106,6 +114,7 @@ export class WorkerLoad {
       busy: window.busyMs / lengthMs,
       cores: (this.#window.cpuMs - window.cpuMs) / lengthMs,
       applying: window.applyingMs / lengthMs,
+      queries: window.queriesMs / lengthMs,
       slowestMs,
     })
     return nowMs

@@ -2,8 +2,9 @@
 // changed now.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
-import { every } from '../../../core/ports/clock.ts'
+import { every, type Timer } from '../../../core/ports/clock.ts'
 import { usefulWorkers, WorkerDemand, type WorkerLimits } from './worker-demand.ts'
+import { loadWindowMs } from './worker-load.ts'
 import { resizeWorkers, type ResizeDependencies } from './worker-resize.ts'
 
 export type ScalingDependencies = ResizeDependencies &
@@ -12,6 +13,8 @@ export type ScalingDependencies = ResizeDependencies &
     /** May change, because a hive can split its shards. */
     limits: () => WorkerLimits
     cpuMs: () => number
+    /** Returns to the system the memory that removed workers have left with the allocator. */
+    trimAllocator?: (() => void) | undefined
     /** Stores the number for the next start. */
     remember: (workers: number) => void
   }>
@@ -28,10 +31,15 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
   let state: 'ready' | 'resizing' | 'stopped' = 'ready'
   let failures = 0
   let retryAtMs = -Infinity
+  let lullTimer: Timer | null = null
 
   const check = async (): Promise<void> => {
     if (state !== 'ready') return
     demand.noteSeries(workers.series, limits(), clock.monotonicMs())
+    // No load is reported during a lull
+    lullTimer?.cancel()
+    lullTimer = demand.awaitsLull ? clock.after(loadWindowMs, () => void check()) : null
+
     // `wantedAtStart` is the number for the next start, and `wanted` the number for now
     if (demand.wantedAtStart !== remembered) {
       remembered = demand.wantedAtStart
@@ -63,6 +71,7 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
   return () => {
     state = 'stopped'
     stopTimer()
+    lullTimer?.cancel()
   }
 }
 
@@ -90,6 +99,7 @@ async function resize(to: number, reason: string, deps: ScalingDependencies): Pr
   const startMs = clock.monotonicMs()
   try {
     const refusal = await resizeWorkers(to, deps)
+    if (refusal === null) deps.trimAllocator?.()
     if (refusal === null)
       logger.info(
         { ...fields, ms: Math.round(clock.monotonicMs() - startMs) },

@@ -10,7 +10,7 @@ import {
 import { loadWindowMs, WorkerLoad } from '../../../../src/storage/shards/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
-const heavyQuery = { busy: 1, cores: 1.1, applying: 0, slowestMs: { query: 1_500, records: 0 } }
+const heavyQuery = { busy: 1, cores: 1.1, applying: 0, queries: 1, slowestMs: { query: 1_500, records: 0 } }
 const backlog = { ...heavyQuery, applying: 1, slowestMs: { query: 0, records: 250 } }
 
 function warmDemand() {
@@ -88,7 +88,12 @@ function secondsUntilAdded(window, { cores, workers = 1, everyMs = loadWindowMs 
 }
 
 const usualQueries = { ...heavyQuery, cores: 1.2 }
+const queuedQueries = { ...usualQueries, queries: 8 }
 it.each([
+  ['queued queries on 8 cores', queuedQueries, { cores: 8 }, 4.5],
+  ['queued queries on 2 cores', queuedQueries, { cores: 2 }, 15],
+  ['queued queries that leave a third of a core idle', { ...queuedQueries, cores: 1.67 }, { cores: 2 }, 15],
+  ['queued queries that already use both cores', { ...queuedQueries, cores: 1.8 }, { cores: 2 }, Infinity],
   ['slow queries on 8 cores', usualQueries, { cores: 8 }, 4.5],
   ['slow queries on 4 cores', usualQueries, { cores: 4 }, 4.5],
   ['slow queries on 3 cores', usualQueries, { cores: 3 }, 4.5],
@@ -104,6 +109,21 @@ it.each([
 ])('the time until workers are added for %s', (_, window, machine, seconds) => {
   expect(secondsUntilAdded(window, machine)).toBe(seconds)
 }) // prettier-ignore
+
+it.each([
+  ['queued queries on 2 cores', queuedQueries, 2, 2, 2],
+  ['queued queries on 8 cores', queuedQueries, 2, 8, 8],
+  ['queued queries on 64 cores', queuedQueries, 2, 64, 8],
+  ['a moment of queued queries', queuedQueries, 1, 2, 1],
+  ['a single query', usualQueries, 2, 8, 1],
+])('the workers in the lull after %s', (_, window, windows, cores, workers) => {
+  const limits = { workersMax: cores, shards: 8, cores }
+  const demand = warmDemand()
+  const wantedAt = (nowMs) => (demand.noteSeries(1_000, limits, nowMs), demand.wanted)
+  for (let i = 0; i < windows; i++) demand.noteLoad(window, 1, limits, 0)
+  expect([2_900, 3_000, 3_000 + idleMs.bursts.first].map(wantedAt)).toEqual([1, workers, 1])
+  expect(demand.wantedAtStart).toBe(1)
+})
 
 /** Runs for two days, and returns the minutes at which the number has changed, with the new number. */
 function changes(seriesAt, loadAt) {
@@ -207,7 +227,13 @@ it('the load counts each busy worker once, and a task that is still running', as
   for (const end of endShort) end()
   await clock.advance(loadWindowMs / 2)
   expect(windows).toEqual([
-    { busy: 1.5, cores: 2, applying: 0.25, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } },
+    {
+      busy: 1.5,
+      cores: 2,
+      applying: 0.25,
+      queries: 1.5,
+      slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 },
+    },
   ])
   endLong()
   expect(await clock.step(), 'a timer is left').toBe(false)
