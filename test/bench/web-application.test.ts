@@ -6,12 +6,14 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ActiveTarget } from '../../protocols/bus/status.ts'
 import { targetsOverview } from '../../src/web/api/prometheus/targets/target-overview.ts'
 import { countTargets, selectTargets } from '../../src/web/api/prometheus/target-selection.ts'
 import { buildUiIfStale } from '../support/build.ts'
+import { queryBatchApi } from '../../protocols/http/dashboards/query-batch.ts'
 import { dashboardOf } from '../../src/web/dashboards/dashboard.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { root } from '../support/server.ts'
@@ -152,6 +154,11 @@ function fewSeries(parameters: URLSearchParams): string {
   return answer({ resultType: 'columns', result: series(8, (i) => ({ column: column(i) })) })
 }
 
+const fewSeriesOf = ({ queries }): string =>
+  queries
+    .map(({ parameters }, index) => `{"index":${index},"response":${fewSeries(new URLSearchParams(parameters))}}\n`)
+    .join('')
+
 const skipped = missing || (isBench || process.env['LONG'] === '1' ? '' : 'skipped unless LONG=1: it measures time')
 
 describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${skipped})`}`, async () => {
@@ -188,6 +195,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
     const types: Readonly<Record<string, string>> = { js: 'text/javascript', css: 'text/css', html: 'text/html' }
     server = createServer((request, response) => {
       const { pathname, search, searchParams } = new URL(request.url!, 'http://localhost')
+      if (pathname === `/${queryBatchApi}`) return void json(request).then((batch) => response.end(fewSeriesOf(batch)))
       const isFew = searchParams.get('query')?.startsWith('few') === true
       const found = isFew
         ? fewSeries(searchParams)

@@ -8,6 +8,7 @@ import { boxInView, panelsSettled, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
+import { expressionsOf } from '../support/dashboards/query-batches.ts'
 import { hostileDashboard, sampleDashboard } from '../support/dashboards/samples.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
@@ -61,7 +62,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
 
   it('draws every kind of panel, and a closed row asks nothing until it is opened', async () => {
     const asked: string[] = []
-    page.on('request', (request) => asked.push(decodeURIComponent(request.url())))
+    page.on('request', (request) => asked.push(...expressionsOf(request)))
     await page.goto(`${server.url}/dashboards`)
     await page.getByText('1 file with problems').waitFor()
     await page.getByRole('link', { name: 'Shop', exact: true }).click()
@@ -78,9 +79,10 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     }))
       // prettier-ignore
       await tile(title).locator(inside).first().waitFor()
-    expect(asked.some((url) => url.includes('4711'))).toBe(false)
+    expect(asked.some((query) => query.includes('4711'))).toBe(false)
     await page.getByRole('button', { name: 'Closed' }).click()
     await tile('Inside').getByText('4711').waitFor()
+    expect(asked.some((query) => query.includes('4711'))).toBe(true)
   })
 
   it('keeps time, variables and the panel that is alone in the address, which may be one of Grafana', async () => {
@@ -115,7 +117,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
 
   it('adds filters to everything that is asked, and draws the marks that the file wants', async () => {
     const asked: string[] = []
-    const note = (request: Request): void => void asked.push(new URL(request.url()).searchParams.get('query') ?? '')
+    const note = (request: Request): void => void asked.push(...expressionsOf(request))
     page.on('request', note)
     await page.goto(`${server.url}/dashboard?uid=shop&var-Filters=job%7C%3D%7Cshop`)
     await settled()

@@ -289,7 +289,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await eventually(memory).toMatch(/\d/)
     await screenshot(page, 'machine-phone')
     await page.getByRole('button', { name: 'Variables' }).getByText(site.machines[0]).click()
-    await page.route(/v1\/query/, () => {})
+    await page.route(/v1\/query|query_batch/, () => {})
     await page.getByRole('button', { name: /^Machine:/ }).click()
     await page.getByRole('button', { name: site.machines[1], exact: true }).click()
     await eventually(memory).toMatch(/^\D*Loading …$/)

@@ -49,6 +49,7 @@ describe('every route that takes a body refuses one that does not fit', () => {
     [/\/api\/v2\/(alerts|silences)$|\/(acknowledgement|schedules|skip)$/, 'empty objects as alerts'],
     [/\/api\/v1\/alerts$|(\/rules|saved_rules)\/:name$/, 'rule group of brackets'],
     [/\/dashboard\/(draft|source)$/, 'dashboard of empty panels'],
+    [/\/query_batch$/, 'batch of empty objects'],
     [/^\/metrics\//, 'push of series'],
     [/^\/api\/.*\/(Check|GetStatus)$/, 'remote procedure'],
     [/^\/api\/(grpc|status)\./, 'stream of a remote procedure'],

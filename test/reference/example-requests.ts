@@ -76,6 +76,8 @@ async function queries(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/diagnosis', { query: 'up' })
   await ask('GET /api/promhive/query_parts', { query: 'sum(up)' })
   await ask('GET /api/promhive/query_plan', { query: 'sum(up)' })
+  const batch = { queries: [{ kind: 'instant', parameters: { query: 'sum(up)' } }] }
+  await ask('POST /api/promhive/query_batch', {}, { headers: asJson, body: JSON.stringify(batch) })
   const end = Math.floor(Date.now() / 1000)
   await ask('GET /api/promhive/changes', { start: String(end - 600), end: String(end), 'match[]': 'up', limit: '1' })
   await ask('GET /api/promhive/queries')

@@ -3,6 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { writePushedProtobuf } from '../../../protocols/exposition/families.ts'
 import { protobufOfJson } from '../../../protocols/otlp/json.ts'
 import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
+import { instant } from '../dashboards/query-batches.ts'
 import { compressed, encodeV1, encodeV2 } from '../remote-write.ts'
 
 export const list = (count, item) => Array.from({ length: count }, (_, i) => item(i))
@@ -183,6 +184,10 @@ export const costlyRequests = {
     body: `${'--b\r\ncontent-disposition: form-data; name="a"\r\n\r\n\r\n'.repeat(n)}--b--\r\n`,
   })),
   'query of selectors': costly(12_000, (n) => form('/api/v1/query', { query: tree(n, (i) => `m${i}`) })),
+  'batch of empty objects': costly(300_000, (n) => json('/api/promhive/query_batch', { queries: list(n, () => ({})) })),
+  'query of selectors in a batch': costly(12_000, (n) =>
+    json('/api/promhive/query_batch', { queries: [instant(tree(n, (i) => `m${i}`))] }),
+  ),
   'query of numbers': costly(30_000, (n) => form('/api/v1/query', { query: tree(n, () => '1') })),
   'query of patterns': costly(4_000, (n) => form('/api/v1/query', { query: `m{${list(n, (i) => `a=~"b+${i}"`)}}` })),
   'query of repetitions': costly(80, (n) => form('/api/v1/query', { query: `m{a=~"${'a{1000}'.repeat(n)}"}` })),

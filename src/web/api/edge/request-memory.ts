@@ -141,6 +141,7 @@ const busyError = ({ bytesMax }: RequestPool): MemoryRefusal =>
 
 /** The reservation of one request. The HTTP server releases it when the handler has ended. */
 export class RequestMemory {
+  readonly #sharedPool: RequestPool
   #pool: RequestPool
   #bytes = 0
   #bodyBytes = 0
@@ -156,8 +157,14 @@ export class RequestMemory {
   /** @param cancellation ends a wait. */
   constructor(pool = new RequestPool(), cancellation?: Cancellation) {
     this.#cancellation = cancellation
+    this.#sharedPool = pool
     this.#pool = pool
     this.discard = (bytes) => pool.discard(bytes)
+  }
+
+  /** A separate reservation, for work that goes on after the handler has ended. The caller must release it. */
+  another(): RequestMemory {
+    return new RequestMemory(this.#sharedPool, this.#cancellation)
   }
 
   /** How much more this request could reserve if it were alone. */

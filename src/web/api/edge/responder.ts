@@ -1,6 +1,6 @@
 // Passes an ApiResponse to Fastify, as one buffer or as a stream of its parts, and compresses it.
 import { pipeline, Readable } from 'node:stream'
-import { createDeflate, createGzip } from 'node:zlib'
+import { constants, createDeflate, createGzip } from 'node:zlib'
 import type { FastifyReply, onSendHookHandler } from 'fastify'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { compressBody, compressionLevel } from './compression.ts'
@@ -14,8 +14,13 @@ const compressBytesMin = 1_400
  * slices.
  */
 const sliceBytes = 256 << 10
-/** Chunks are larger than Node's default, because in a busy process each chunk waits for a turn of the event loop. */
-const streamingZlibOptions = { level: compressionLevel, chunkSize: 64 << 10 }
+const streamingZlibOptions = {
+  level: compressionLevel,
+  // Larger than Node's default, because in a busy process each chunk waits for a turn of the event loop
+  chunkSize: 64 << 10,
+  // The client can use each part of a response without waiting for the next
+  flush: constants.Z_SYNC_FLUSH,
+}
 
 /**
  * Sends the response's `body`, and then its `rest`: further parts that are produced while the client reads.

@@ -13,7 +13,7 @@ type HeldResponse = Readonly<{ response: ServerResponse; bytes: number; sinceMs:
 /** Smaller responses are not counted, so probes and most queries always get their response. */
 const countedBytesMin = 1 << 20
 /** A reader cannot count as slow before this time has passed. */
-const graceMs = 5_000
+export const graceMs = 5_000
 /** A reader is slow if it has read fewer bytes per millisecond than this. */
 const slowBytesPerMsMax = 1_000
 

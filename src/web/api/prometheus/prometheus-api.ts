@@ -38,6 +38,7 @@ import type { ApiRoute } from './openapi-operation.ts'
 import { openApiRoute } from './openapi.ts'
 import type { ApiOptions } from './options.ts'
 import { orderRoutes } from './order-routes.ts'
+import { queryBatchRoute } from './query-batch-route.ts'
 import { queryPlanRoute, queryRoutes } from './query-routes.ts'
 import { readGate, readRoute } from './read-route.ts'
 import { ruleRoutes } from './rule-routes.ts'
@@ -267,6 +268,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
     ...scoped(applicationRoutes),
     ...scoped((scopedEdge) => [queryPlanRoute(scopedEdge), changesRoute(scopedEdge)]),
+    ...scoped(queryBatchRoute),
     ...scoped(backtestRoutes),
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),

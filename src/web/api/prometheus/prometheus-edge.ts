@@ -7,7 +7,7 @@ import type { Requester } from '../../../core/model/usage/requester.ts'
 import type { ApiRequest, EdgeClock } from '../edge/routes.ts'
 import type { Notifications } from './notifications.ts'
 import type { ApiOptions } from './options.ts'
-import { requesterOf } from './requester.ts'
+import { requesterOf, type RequesterRequest } from './requester.ts'
 
 /** The client of a request, for the query log and the costs of queries. `path` includes the route prefix. */
 export type RequestOrigin = Readonly<{
@@ -34,7 +34,10 @@ export type EdgeOf<B> = Readonly<{
   closing: AbortSignal
 }>
 
-export function originOf({ options }: Pick<EdgeOf<unknown>, 'options'>, request: ApiRequest): RequestOrigin {
+/** The parts of a request that say where it comes from. */
+export type OriginRequest = RequesterRequest & Pick<ApiRequest, 'method' | 'path' | 'span'>
+
+export function originOf({ options }: Pick<EdgeOf<unknown>, 'options'>, request: OriginRequest): RequestOrigin {
   const { remoteAddress, method, path, span } = request
   return {
     clientIp: remoteAddress,

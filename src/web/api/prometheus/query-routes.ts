@@ -40,7 +40,7 @@ import {
   optionalTime,
   wholeMs,
 } from './parameters.ts'
-import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
+import { type EdgeOf, originOf, type OriginRequest, type RequestOrigin } from './prometheus-edge.ts'
 import type { ResponseHold } from '../../../core/base/query-memory/reservation.ts'
 import { planBytes } from '../../../core/base/memory/plan-size.ts'
 import type { PartialResponse } from '../../../../protocols/http/prometheus-responses.ts'
@@ -243,10 +243,35 @@ const estimateDescription = 'Nothing is evaluated. Needs --enable-feature=query-
 /** The warning for a response that `limit` has cut. */
 export const truncationWarning = 'results truncated due to limit'
 
-type Edge = EdgeOf<Readonly<{ language: QueryLanguage; queries: QueryBackend }>>
+export type QueryEdge = EdgeOf<Readonly<{ language: QueryLanguage; queries: QueryBackend }>>
 
-export function queryRoutes(edge: Edge): ApiRoute[] {
-  const { backend, clock } = edge
+/** A request with one query, or one query of a batch (query-batch-route.ts). */
+type QueryRequest = OriginRequest & Pick<ApiRequest, 'form' | 'cancellation' | 'memory'>
+
+export const queryHandlers = {
+  async instant(edge: QueryEdge, request: QueryRequest): Promise<ApiResponse> {
+    const { form, cancellation } = request
+    const limit = parseLimit(form)
+    const timeMs = optionalTime(form, 'time', edge.clock.nowMs())
+    const options = await queryOptions(edge, request, limit)
+    const query = { ...options, timeMs }
+    const result = await withParameterName('query', () => edge.backend.queries.query(query, cancellation))
+    return queryResponse(result, form.first('stats'))
+  },
+
+  async range(edge: QueryEdge, request: QueryRequest): Promise<ApiResponse> {
+    const { form, cancellation } = request
+    const limit = parseLimit(form)
+    const { startMs, endMs, stepMs } = parseStepRange(form)
+    const options = await queryOptions(edge, request, limit)
+    const query = { ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }
+    const result = await withParameterName('query', () => edge.backend.queries.queryRange(query, cancellation))
+    return queryResponse(result, form.first('stats'))
+  },
+}
+
+export function queryRoutes(edge: QueryEdge): ApiRoute[] {
+  const { backend } = edge
   const getAndPost = ['GET', 'POST']
   return [
     {
@@ -263,16 +288,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         response: json('QueryOutputBody', ref('QueryData')),
       },
       serverOnly: true,
-      handler: async (request) => {
-        const { form, cancellation } = request
-        const limit = parseLimit(form)
-        const timeMs = optionalTime(form, 'time', clock.nowMs())
-        const options = await queryOptions(edge, request, limit)
-        const result = await withParameterName('query', () =>
-          backend.queries.query({ ...options, timeMs }, cancellation),
-        )
-        return queryResponse(result, form.first('stats'))
-      },
+      handler: (request) => queryHandlers.instant(edge, request),
     },
     {
       methods: getAndPost,
@@ -289,15 +305,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         response: json('QueryRangeOutputBody', ref('QueryData')),
       },
       serverOnly: true,
-      handler: async (request) => {
-        const { form, cancellation } = request
-        const limit = parseLimit(form)
-        const { startMs, endMs, stepMs } = parseStepRange(form)
-        const options = await queryOptions(edge, request, limit)
-        const query = { ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }
-        const result = await withParameterName('query', () => backend.queries.queryRange(query, cancellation))
-        return queryResponse(result, form.first('stats'))
-      },
+      handler: (request) => queryHandlers.range(edge, request),
     },
     ...costRoutes(edge),
     {
@@ -351,7 +359,7 @@ function exemplarsData({ seriesLabels, exemplars }: SeriesExemplars): object {
 }
 
 /** Routes that only parse a query. */
-function languageRoutes({ backend }: Edge): ApiRoute[] {
+function languageRoutes({ backend }: QueryEdge): ApiRoute[] {
   const getAndPost = ['GET', 'POST']
   return [
     {
@@ -404,7 +412,7 @@ async function withParameterName<T>(parameter: string, run: () => T | Promise<T>
 }
 
 /** Routes that estimate the cost of a query. They have the same parameters as the query. */
-function costRoutes(edge: Edge): ApiRoute[] {
+function costRoutes(edge: QueryEdge): ApiRoute[] {
   const { backend, clock } = edge
   const route = (path: string, openapi: Operation, parseRange: (form: Form) => StepRange): ApiRoute => ({
     methods: ['GET', 'POST'],
@@ -456,7 +464,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
 }
 
 /** Not in Prometheus' API. Takes the parameters of an instant query or, with `step`, those of a range query. */
-export function queryPlanRoute(edge: Edge): Route {
+export function queryPlanRoute(edge: QueryEdge): Route {
   return {
     methods: ['GET', 'POST'],
     readsOnly: true,
@@ -511,7 +519,7 @@ function parseStepMs(form: Form): number {
  * Reads the parameters that all kinds of queries share. It also reserves memory, and may wait for that.
  * @param limit the maximum number of series; 0 for no limit.
  */
-export async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Promise<QueryOptions> {
+export async function queryOptions(edge: QueryEdge, request: QueryRequest, limit: number): Promise<QueryOptions> {
   const { form } = request
   const timeoutMs = optionalDuration(form, 'timeout')
   if (timeoutMs !== null && timeoutMs <= 0) {
@@ -555,7 +563,7 @@ function statsLevel(text: string): QueryOptions['stats'] {
 
 const startTimestampsHeader = 'X-Prometheus-Use-Start-Timestamps'
 
-function parseStartTimestampsHeader({ header }: ApiRequest): boolean | null {
+function parseStartTimestampsHeader({ header }: QueryRequest): boolean | null {
   const givenText = header(startTimestampsHeader.toLowerCase())
   if (givenText === '') return null
   const value = parseBoolean(givenText)

@@ -3,22 +3,22 @@ import { panelHeaders } from '../../../../protocols/http/usage/query-costs.ts'
 import { boundedName, tenantText, type Requester } from '../../../core/model/usage/requester.ts'
 import type { ApiRequest } from '../edge/routes.ts'
 
-type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>
+export type RequesterRequest = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>
 
-export function requesterOf(request: Request): Requester {
+export function requesterOf(request: RequesterRequest): Requester {
   // The tenants to which the request is restricted, such as `shop|bank`; '' if it is not restricted
   const tenant = tenantText(request.scope?.matchers, request.caller?.scopeLabel ?? '')
   return { caller: callerOf(request), tenant, dashboard: dashboardOf(request) }
 }
 
-function callerOf({ caller, webUser, remoteAddress }: Request): Requester['caller'] {
+function callerOf({ caller, webUser, remoteAddress }: RequesterRequest): Requester['caller'] {
   // Without an access file, `caller` is null, and only the user of the web configuration is known
   const name = caller === null ? webUser() : caller.name
   if (name === '') return { kind: 'address', name: remoteAddress }
   return { kind: caller?.provedBy === 'token' ? 'token' : 'user', name: boundedName(name) }
 }
 
-function dashboardOf({ header }: Request): Requester['dashboard'] {
+function dashboardOf({ header }: RequesterRequest): Requester['dashboard'] {
   if (header(panelHeaders.dashboard) === '') return null
   // `boundedName` shortens a text to one short line
   const headerText = (name: string): string => boundedName(decodeHeader(header(name)))

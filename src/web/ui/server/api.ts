@@ -79,19 +79,8 @@ export async function callApi<T>(
   const isLong = queryString.length > queryStringLengthMax
   const url = isLong || queryString === '' ? path : `${path}?${queryString}`
 
-  let response: Response
-  try {
-    response = await fetch(url, {
-      signal: signal ?? null,
-      headers: { [ownPageHeader]: '1', ...headers },
-      ...(isLong && { method: 'POST', body: form }),
-    })
-  } catch (thrown) {
-    if (signal?.aborted === true) throw thrown
-    throw new ApiFailure('unreachable', unreachable)
-  }
-
-  syncClock(response.headers.get('date'))
+  const init = { signal: signal ?? null, ...(isLong && { method: 'POST', body: form }) }
+  const response = await fetchApi(url, init, headers)
   const parsed = response.status === 204 ? undefined : await read<Envelope<T>>(response, signal)
   const tookMs = performance.now() - startMs
 
@@ -100,11 +89,26 @@ export async function callApi<T>(
     if (response.ok) return { data: parsed as T, warnings: [], infos: [], tookMs }
     throw new ApiFailure('error', errorMessageOf(parsed))
   }
-  if (parsed.status !== 'success')
-    throw new ApiFailure(parsed.errorType ?? 'error', parsed.error ?? `The server answers ${response.status}.`)
+  if (parsed.status !== 'success') throw failureIn(parsed)
   // Some routes have further fields beside `data`
   return { ...parsed, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
 }
+
+/** Resolves when the headers of the response have arrived. Throws ApiFailure if none do. */
+export async function fetchApi(url: string, init: RequestInit, headers: RequestHeaders = {}): Promise<Response> {
+  let response: Response
+  try {
+    response = await fetch(url, { ...init, headers: { [ownPageHeader]: '1', ...headers } })
+  } catch (thrown) {
+    if (init.signal?.aborted === true) throw thrown
+    throw new ApiFailure('unreachable', unreachable)
+  }
+  syncClock(response.headers.get('date'))
+  return response
+}
+
+export const failureIn = (envelope: Envelope<unknown>): ApiFailure =>
+  new ApiFailure(envelope.errorType ?? 'error', errorMessageOf(envelope))
 
 /** Alertmanager's errors are a string or `{ message }`, and those of Prometheus are `{ error }`. */
 export function errorMessageOf(parsed: unknown): string {

@@ -5,6 +5,7 @@ import { flag, integer, listOf, ref, text } from '../openapi-schemas.ts'
 import {
   adminApi,
   anyOf,
+  bareJson,
   data,
   nothing,
   number,
@@ -75,6 +76,19 @@ export const queries: ApiTopic = {
         optional('end', 'End of the range. Required with `step`.', time),
       ],
       response: data(typeNamed('QueryPlan')),
+    },
+    {
+      methods: ['POST'],
+      path: '/api/promhive/query_batch',
+      right: 'read',
+      summary: 'Run several queries',
+      description:
+        'Runs up to 500 queries, six at a time. As each ends, the response gets a line `{"index":0,"response":…}` ' +
+        'with its position and with the result or error that it would get alone. Each has its own limits and ' +
+        'timeout. Parameters in the URL apply to all, and only there can `extra_label` and `extra_filters[]` be set. ' +
+        'A disconnect cancels all.',
+      body: bareJson(typeNamed('QueryBatch')),
+      response: { 'application/x-ndjson': text },
     },
     {
       methods: ['GET'],

@@ -5,7 +5,7 @@ import { itemsOf, requestPatterns, type Item } from '../fields.ts'
 import { framesOf, withPadding, type Frame } from '../frames.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
 import type { PanelRequest } from '../queries.ts'
-import type { QueryResponse } from '../requests.ts'
+import type { QueryResponse } from '../../server/query-batches.ts'
 
 /** These panels show steps without a sample as gaps. */
 const kindsWithGaps: readonly PanelKind[] = ['graph', 'timeline', 'heat']
