@@ -33,7 +33,7 @@ const alertPath = `alert${views.alert[0]}`
 const api = /\/(api|manual)\//
 const ofHeader = /v1\/notifications|promhive\/notices|alert_counts|status\/flags/
 /** A request without its times and ranges, and without the list of metrics that have grown. */
-const idOf = (request) => request.url().replace(/\d{10}(\.\d+)?|%5B\d+s%5D|step=\d+|(?<=cardinality\/use).*/g, '')
+const idOf = (request) => request.url().replace(/\d{10,}(\.\d+)?|%5B\d+s%5D|step=\d+|(?<=cardinality\/use).*/g, '')
 const refuse = (route, status) => route.fulfill({ status, contentType: 'text/plain', body: 'The disk has failed.' })
 const signs = { hang: /Loading …|running …|slow to respond/i, 500: /The disk has failed/, 401: /asks for a user/ }
 
