@@ -178,7 +178,7 @@ export class Alertmanager {
   readonly #metrics: AlertmanagerMetrics
   readonly #configsByOwner = new Map<ConfigOwner, RunningConfig>()
   /** Also has replaced routes, whose groups a response may still be listing. */
-  readonly #partsOfRoute = new WeakMap<Route, Pick<RunningConfig, 'routeLabels' | 'intervals'>>()
+  readonly #partsOfRoute = new WeakMap<Route, Pick<RunningConfig, 'routeLabels' | 'intervals' | 'receivers'>>()
   /** The inhibit rules of all configurations. */
   readonly #inhibitor: PipelineOptions['inhibitor'] = {
     inhibitionOf: (alert, nowMs) => this.#findInhibition(alert, nowMs),
@@ -260,9 +260,10 @@ export class Alertmanager {
   }
   /** Whether any of these routes has a receiver with an integration. */
   reachesIntegration(labels: Labels): boolean {
-    return this.#configsFor(this.#tenantOf(labels)).some(({ dispatcher, receivers }) =>
-      dispatcher.tree.match(labels).some(({ receiver }) => (receivers.get(receiver)?.length ?? 0) > 0),
-    )
+    return this.routesOf(labels).some((route) => this.#hasIntegration(route))
+  }
+  #hasIntegration(route: Route): boolean {
+    return (this.#partsOfRoute.get(route)!.receivers.get(route.receiver)?.length ?? 0) > 0
   }
   /** Whether any receiver was paged for the alert, and not yet for its end. */
   hasPaged(alert: Alert): boolean {
@@ -339,6 +340,9 @@ export class Alertmanager {
     const previous = this.#configsByOwner.get(owner)
     const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
+    const { receivers } = opened
+    const parts = { routeLabels: opened.routeLabels, intervals, receivers }
+    for (const route of tree.all()) this.#partsOfRoute.set(route, parts)
     const { decisions, deliveries, undelivered } = this
     deliveries.configure(owner, opened.receivers)
     const pipelineDeps = {
@@ -361,7 +365,14 @@ export class Alertmanager {
     }
     const pipelineOptions: PipelineOptions = {
       inhibitor: this.#inhibitor,
-      dependencies: this.#dependencies,
+      dependencies: {
+        // An empty receiver is spared nothing, so its group records what happens to the alert elsewhere
+        inhibitionOf: (alert, route, nowMs) =>
+          this.#hasIntegration(route)
+            ? this.#dependencies.inhibitionOf(alert, route, nowMs)
+            : this.#inhibitionByParent(alert, nowMs),
+        awaitsParent: (alert, nowMs) => this.#dependencies.awaitsParent(alert, nowMs),
+      },
       intervals,
       silences: this.silences,
       sendsSilencedResolved,
@@ -384,10 +395,7 @@ export class Alertmanager {
     dispatcher.forgetPrevious()
 
     notificationMetrics.configured(opened.receivers)
-    const { receivers } = opened
-    const parts = { routeLabels: opened.routeLabels, intervals }
-    for (const route of tree.all()) this.#partsOfRoute.set(route, parts)
-    this.#configsByOwner.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher, receivers })
+    this.#configsByOwner.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher })
     if (owner === fileOwner)
       this.#metrics.setConfigured({
         receivers: usedReceivers.size,
@@ -625,7 +633,9 @@ export class Alertmanager {
   #inhibitionByParent(alert: Alert, nowMs: number): Inhibition | null {
     if (!alert.origin?.dependency?.parents.length) return null
     const routes = this.routesOf(alert.identity.labels)
-    const inhibitions = routes.map((route) => this.#dependencies.inhibitionOf(alert, route, nowMs))
+    const notifying = routes.filter((route) => this.#hasIntegration(route))
+    const deciding = notifying.length > 0 ? notifying : routes
+    const inhibitions = deciding.map((route) => this.#dependencies.inhibitionOf(alert, route, nowMs))
     return inhibitions.includes(null) ? null : (inhibitions[0] ?? null)
   }
 

@@ -199,6 +199,27 @@ describe('targets behind a router', () => {
     const network = await started(targets, options)
     expect(await network.messages(8, both)).toEqual([nasAlone, ...others])
   })
+
+  it.each([
+    ['only they', 'instance=nas', 'team', [routerWithNas]],
+    ['they and the router', 'instance=~.+', 'other', [nasAlone, `to other: ${routerWithNas}`]],
+  ])('are shown as held only if they are, when %s also reach an empty receiver', async (_, matcher, receiver, sent) => {
+    const routes = [
+      { matchers: [matcher], receiver: 'nobody', continue: true },
+      { matchers: ['instance=router'], receiver },
+      { receiver: 'team' },
+    ]
+    const channels = ['team', 'other'].map((name) => ({ name, webhook_configs: [{ url: 'http://hook/' }] }))
+    const alertmanager = { receivers: [...channels, { name: 'nobody' }] }
+    const network = await started(pair(), { route: { routes }, alertmanager })
+    expect(await network.messages(8, both)).toEqual(sent)
+
+    const { store } = network.site.world.server('a').incidents
+    const events = [...store.index.entries()].flatMap((entry) => store.read(entry).events)
+    const isHeld = !sent.includes(nasAlone)
+    expect(events.some(({ kind }) => kind === 'inhibited')).toBe(isHeld)
+    expect(network.alertmanager.suppressionOf(network.alertOf('nas')).inhibitedBy.length > 0).toBe(isHeld)
+  })
 })
 
 describe('with the built-in rule, a target that fails again while it starts', () => {
