@@ -10,6 +10,7 @@ import { teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
 import { hasOwnTemplates } from '../git/moved-templates.ts'
 import { groupInterval, receiverName, retryFlag } from '../init/alertmanager-file.ts'
+import { channelsOf } from './channels.ts'
 import { knownTargets, machineOf, matcherOf, targetsOf } from './known-targets.ts'
 import { descendantsOf, isFallback, takesAll } from './routes.ts'
 import { endOf, ownDivertingRoutes, teamRoutesOf } from './team-routes.ts'
@@ -32,6 +33,7 @@ export function notificationWarnings(
     ...olderDefaults(config, retryForMs),
     ...unmatchedInstances(top, jobs, files),
     ...mistypedTeams(top, jobs, files),
+    ...emptyTeams(config),
     ...routesAfterFallback(top),
     ...routesAfterTeams(top),
   ]
@@ -101,6 +103,18 @@ function mistypedTeams(top: RouteOptions, jobs: readonly ScrapeJob[], files: Con
     const hint = team === '' || routedTeams.has(team) ? undefined : spellingHint(team, routedTeams)
     return hint ? `the team ${team} of ${target!.name} has no channel, so the default ones get its alerts: ${hint}` : []
   })
+}
+
+/** `notify remove` deletes a team's route with its last channel, but a user who edits the file may leave it. */
+function emptyTeams(config: AlertmanagerConfig): string[] {
+  const notifying = new Set(channelsOf(config).map(({ receiver }) => receiver))
+  return teamRoutesOf(config.route)
+    .filter(({ receiver }) => !notifying.has(receiver))
+    .map(
+      ({ team, receiver }) =>
+        `the alerts of the team ${team} reach no channel, because its receiver ${receiver} is empty. ` +
+        `Delete that team's routes, or run: promhive notify add --team=${shellWord(team)}`,
+    )
 }
 
 /** A team's route does not continue if only routes for the default channels followed it when it was written. */

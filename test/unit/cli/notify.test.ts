@@ -264,6 +264,15 @@ describe('a team', () => {
     expect(read()).toBe(withoutTeam)
   })
 
+  it('gets a warning if the user deletes its last channel in the file', async () => {
+    const { notify, warnings, path, read } = setUp(currentFile)
+    await notify('add', hook('a'), '--team=shop')
+    writeFileSync(path, read().replace(/(?<=- name: team-shop\n)[^]*/, ''))
+    expect(warnings()).toEqual([expect.stringContaining('the alerts of the team shop reach no channel')])
+    await notify('add', hook('b'), '--team=shop')
+    expect(warnings()).toEqual([])
+  })
+
   it('leaves its alerts to the first route that the user writes below it', async () => {
     const { notify, receiversOf, warnings, path, read } = setUp(currentFile)
     expect(await notify('add', hook('a'), '--team=shop')).not.toContain('Your own routes')
