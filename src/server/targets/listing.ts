@@ -1,10 +1,12 @@
-// The targets in the files of a configuration, each with the request that would add it.
+// The targets in the files of a configuration, each with the request that would add it, and how to find one.
 import type { MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { teamLabel } from '../../core/model/targets/setting-labels.ts'
+import { addressOf, isOnLoopback, isOnlyAName, parseArgument, type Argument } from './argument.ts'
+import { withHiddenQuery } from './check-secrets.ts'
 import type { FilesContext } from './context.ts'
-import { machineOf } from './machines.ts'
+import { machineOf, withoutPort } from './machines.ts'
 import { optionsOfRequest, type TargetKind, type TargetRequest } from './request.ts'
 import { settingsOfLabels } from './settings.ts'
 import { TargetFiles, type FileTarget } from './target-files.ts'
@@ -70,4 +72,85 @@ export function findById(id: string, listed: readonly FileTarget[], files: Targe
   if (target === undefined) throw new PromhiveError('NOT_FOUND', `cannot find the added target ${JSON.stringify(id)}`)
   if (others.length > 0) throw new PromhiveError('BAD_REQUEST', `${target.file} has several targets. Edit that file`)
   return target
+}
+
+/** The text, or the address with a hidden query that `promhive add` has made of it. */
+async function asListed(text: string, listed: readonly FileTarget[]): Promise<string> {
+  if (!/^\s*https?:\/\/.*\?/i.test(text)) return text
+  const given = addressOf(parseArgument(text, { isPage: true }))
+  return listed.some(({ address }) => address === text || address === given) ? text : withHiddenQuery(given)
+}
+
+/**
+ * Returns a test for the targets that an argument selects, by their address or their name. A machine
+ * matches on all ports, and the URL of an exporter only with its path.
+ * @param argument the parsed `text`; null if that is only the name of a machine.
+ */
+function targetFilter(text: string, argument: Argument | null): (target: FileTarget) => boolean {
+  const names = argument === null ? [text] : [text, addressOf(argument)]
+  const isMachine = argument === null || argument.kind === 'machine'
+  const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
+
+  return ({ address, instance, metricsPath }) => {
+    if (path !== null && path !== (metricsPath || '/metrics')) return false
+    return [address, instance].some((name) => names.includes(isMachine ? withoutPort(name) : name))
+  }
+}
+
+/**
+ * Throws if there is none.
+ * @param given the address or name of a target, or a machine, which stands for all its exporters.
+ * @param verb for the messages of errors.
+ */
+export async function findByText(
+  given: string,
+  listed: readonly FileTarget[],
+  files: TargetFiles,
+  verb: 'remove' | 'replace',
+): Promise<FileTarget[]> {
+  const text = await asListed(given, listed)
+  const isPage = listed.some(({ address }) => address === text)
+  const argument = isOnlyAName(text) ? null : parseArgument(text, { isPage })
+  const isMatching = targetFilter(text, argument)
+
+  // In a hive, several nodes may have a target at the same loopback address, which then selects this node's target
+  const nodeName = argument !== null && isOnLoopback(argument) ? files.nodeName : null
+  const onAllNodes = listed.filter(isMatching)
+  const hasOwnTarget = onAllNodes.some(({ node }) => files.isOwnNode(node))
+  const isOfThisNode = ({ address, instance, node }: FileTarget): boolean => {
+    if (nodeName === null) return true
+    const isUnnamed = instance === address
+    // If this node has no such target, the address selects another node's unnamed target, which has no other name
+    if (node !== null) return files.isOwnNode(node) || (isUnnamed && !hasOwnTarget)
+    // A target without the node label counts if it is no exporter, is unnamed, or is named after this node
+    return address.includes('://') || isUnnamed || instance.startsWith(`${nodeName}:`)
+  }
+
+  if (onAllNodes.length === 0)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot ${verb} ${text}: ${files.config.file} and its files have no such target`,
+    )
+
+  // Of several checks of one address, those with a name of their own are selected by that name
+  const ofThisNode = onAllNodes.filter(isOfThisNode)
+  const unnamedChecks = ofThisNode.filter(({ address, instance }) => address.includes('://') && instance === address)
+  const matching = unnamedChecks.length > 0 ? unnamedChecks : ofThisNode
+  if (matching.length === 0) {
+    const otherNames = onAllNodes.map(({ instance }) => instance).join(', ')
+    const advice = `To ${verb} that of another node, give its name: ${otherNames}`
+    throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${text}: ${nodeName} has no such target. ${advice}`)
+  }
+
+  // Whole files are changed, so each must come from `promhive add` and have no other targets
+  const sharesFile = ({ file }: FileTarget): boolean =>
+    listed.some((other) => other.file === file && !matching.includes(other))
+  const unremovable = matching.find((target) => !files.isAdded(target) || sharesFile(target))
+  if (unremovable !== undefined)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot ${verb} ${unremovable.instance}: \`promhive add\` has not written it. Edit ${unremovable.file}`,
+    )
+
+  return matching
 }

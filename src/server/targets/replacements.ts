@@ -4,7 +4,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { isOnlyAName, parseArgument } from './argument.ts'
 import type { TargetContext } from './context.ts'
 import { nodeExporterPort } from './exporters.ts'
-import { describeTarget } from './listing.ts'
+import { describeTarget, findByText } from './listing.ts'
 import { isExporter, targetsOnHost, withoutPort } from './machines.ts'
 import type { TargetRequest } from './request.ts'
 import type { Replacement } from './saving.ts'
@@ -24,6 +24,14 @@ export async function tryReplacements(request: TargetRequest, context: TargetCon
   if (ofMachine.length > 0) return { replacements: ofMachine, isMachine: true }
 
   const name = request.target.trim()
+  if (givesOnlyTeam(request)) {
+    const [old, ...others] = (await findByText(name, listed, files, 'replace')) as [FileTarget, ...FileTarget[]]
+    const names = [old, ...others].map(({ instance }) => instance).join(', ')
+    if (others.length > 0)
+      throw new PromhiveError('BAD_REQUEST', `cannot replace ${old.address}: give one of the names ${names}`)
+    return { replacements: [await tryWithTeam(old, request.team, files, context)], isMachine: false }
+  }
+
   const check = listed.find((target) => !isExporter(target) && target.instance === name && target.address !== name)
   if (check === undefined)
     return { replacements: [{ id: null, trial: await tryTarget(request, context) }], isMachine: false }
@@ -35,6 +43,23 @@ export async function tryReplacements(request: TargetRequest, context: TargetCon
 
   const trial = await tryTarget({ name, ...request, target: check.address }, context)
   return { replacements: [{ id: files.idOf(check.file), trial }], isMachine: false }
+}
+
+/** Such a request only says who is notified. It must not cost a target its keyword, its login or its thresholds. */
+function givesOnlyTeam(request: TargetRequest): request is TargetRequest & Readonly<{ team: string }> {
+  const { target: _, team, ...others } = request
+  return team !== undefined && Object.keys(others).length === 0
+}
+
+async function tryWithTeam(
+  old: FileTarget,
+  team: string,
+  files: TargetFiles,
+  context: TargetContext,
+): Promise<Replacement> {
+  const id = files.idOf(old.file)
+  const { request } = describeTarget(old, id, files)
+  return { id, trial: await tryTarget({ ...request, team, keepsLoginOf: id }, context) }
 }
 
 /**
@@ -64,6 +89,7 @@ async function tryExporters(
   const isOfCheck = listed.some(({ instance }) => instance === text)
   const hasMoved = found.length === 0 && argument !== null && !isOfCheck
   const exporters = hasMoved ? withName(request.name) : found
+  if (givesOnlyTeam(given)) return Promise.all(found.map((old) => tryWithTeam(old, given.team, files, context)))
   if (request.job !== undefined && exporters.length > 1) {
     const addresses = exporters.map(({ address }) => address).join(', ')
     throw new PromhiveError('BAD_REQUEST', `cannot use one job for several exporters: change one of ${addresses}`)

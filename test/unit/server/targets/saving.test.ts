@@ -1,5 +1,5 @@
 // Adding, replacing, listing and removing checks.
-import { chmodSync, globSync, statSync } from 'node:fs'
+import { chmodSync, globSync, statSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { SharedTargets } from '../../../../src/config/node/shared-targets.ts'
@@ -91,6 +91,25 @@ it.each([
   expect(await home.add(name, { replace: true, team: 'shop', ...flags })).toContain(`Changed ${name}`)
   await home.add(name, { replace: true, name: 'other', ...flags })
   expect([addresses(), home.labels()]).toMatchObject([before, [{ instance: 'other', team: 'shop' }]])
+})
+
+it.each([
+  [`${site}?token=a`, 'shop', { keyword: 'a', downAfter: '1m', user: 'kim' }],
+  [`${site}?token=a`, `${site}?token=a`, { keyword: 'a', user: 'kim' }],
+  ['tcp://127.0.0.1:1', 'tcp://127.0.0.1:1', { severity: 'warning' }],
+  ['cron://backup', 'cron://backup', { every: day }],
+  ['127.0.0.1:1', '127.0.0.1:1', { job: 'node', downAfter: '1m' }],
+  ['127.0.0.1:1', 'shop', { job: 'node', downAfter: '1m' }],
+])('changes nothing else if %s, given as %s, only gets a team', async (target, given, flags) => {
+  const home = setUp()
+  writeFileSync(home.at('password'), 'hidden')
+  await home.add(target, { name: 'shop', ...flags, ...('user' in flags && { passwordFile: home.at('password') }) })
+  const secrets = () => globSync('targets/checks/*.secret', { cwd: home.directory }).map((file) => home.read(file))
+  const before = [await home.list(), secrets()]
+  await home.add(given, { replace: true, team: 'pay' })
+  expect(await home.list()).toContain('--team=pay')
+  await home.add(given, { replace: true, team: 'none' })
+  expect([await home.list(), secrets()]).toEqual(before)
 })
 
 it('has several checks of one URL under different names, and removes them one by one', async () => {
