@@ -154,7 +154,7 @@ function App() {
         <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
         <WrongClock />
         {isTrial && (
-          <Notice kind="info" manual="trial">
+          <Notice kind="info" manual="migration#run-a-trial">
             This is a <a href="trial">trial</a>. It notifies nobody, and keeps nothing when it ends.
           </Notice>
         )}
