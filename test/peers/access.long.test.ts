@@ -14,7 +14,9 @@ import { freePort, Process, temporaryDirectory, until } from '../support/process
 import { node, program, root } from '../support/server.ts'
 import { isVersion3 } from '../twin/reference.ts'
 
-const example = readFileSync(join(root, 'docs/reference/access.md'), 'utf8').split('## A complete example')[1].split('\n## ')[0]
+const example = readFileSync(join(root, 'docs/reference/access.md'), 'utf8')
+  .split('## A complete example')[1]
+  .split('\n## ')[0]
 const [accessFile, agentFile] = Array.from(example.matchAll(/```yaml\n([^]*?)```/g), ([, text]) => parse(text))
 const promhive = (...args) => promisify(execFile)(node, [program, ...args])
 
