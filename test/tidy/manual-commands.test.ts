@@ -34,7 +34,6 @@ const otherFlags = {
   'docs/install.md': ['--nats-server'],
   'docs/kubernetes.md': ['--reset-then-reuse-values', '--reuse-values', '--atomic', '--rollback-on-failure'],
   'docs/migration.md': ['--storage.path'],
-  'docs/services.md': ['--collector.systemd'],
   'docs/reference/checks.md': ['--sysctl'],
   'docs/reference/client.md': ['--web.telemetry-path'],
   'docs/reference/command-line.md': ['--help-man'],
@@ -49,7 +48,12 @@ const otherFlags = {
   ],
   'docs/reference/kubernetes.md': ['--collector.systemd'],
   'docs/reference/migration.md': ['--network', '--storage.tsdb.allow-overlapping-blocks'],
-  'docs/reference/services.md': ['--store_container_labels', '--whitelisted_container_labels'],
+  'docs/reference/services.md': [
+    '--collector.systemd',
+    '--collector.database_wraparound',
+    '--store_container_labels',
+    '--whitelisted_container_labels',
+  ],
   'docs/reference/storage.md': ['--storage.tsdb.use-lockfile'],
 }
 

@@ -59,7 +59,7 @@ function wraparoundFlags(server: Postgres): string[] {
   if (help.includes('database_wraparound')) return ['--collector.database_wraparound']
 
   const [, queries] = /```yaml\n(pg_database_wraparound:[^`]*)```/.exec(
-    readFileSync(join(root, 'docs/databases.md'), 'utf8'),
+    readFileSync(join(root, 'docs/reference/services.md'), 'utf8'),
   )!
   return [`--extend.query-path=${server.write('queries.yml', queries!)}`]
 }
