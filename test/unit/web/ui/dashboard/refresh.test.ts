@@ -12,11 +12,12 @@ function open(expr: string) {
   const clock = vi.spyOn(Date, 'now')
   vi.stubGlobal('document', {})
   vi.stubGlobal('window', { setTimeout: () => 0 })
-  vi.stubGlobal('fetch', (url, { signal }) => {
+  vi.stubGlobal('fetch', (_url, { body, signal }) => {
     const { promise, resolve, reject } = Promise.withResolvers()
     signal.addEventListener('abort', reject)
-    const respond = () => resolve(Response.json({ status: 'success', data: { result: [] } }))
-    sent.push({ seconds: Number(new URLSearchParams(url).get('time')), signal, respond })
+    const line = { index: 0, response: { status: 'success', data: { result: [] } } }
+    const respond = () => resolve(new Response(`${JSON.stringify(line)}\n`))
+    sent.push({ seconds: Number(JSON.parse(body).queries[0].parameters.time), signal, respond })
     return promise
   })
   onTestFinished(async () => {
