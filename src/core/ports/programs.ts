@@ -13,7 +13,5 @@ export type ProgramCall = Readonly<{
   /** Added to the environment variables of this process. */
   environment: Readonly<Record<string, string>>
   timeoutMs: number
-  /** Allows a cheaper start, for a short program that runs often. After a failure, it may be started a second time. */
-  isFrequent?: boolean
 }>
 export type ProgramResult = Readonly<{ exitCode: number; output: string; errors: string }>

@@ -58,7 +58,6 @@ async function ping(ip: string, { programs, clock }: CheckPorts, timeoutMs: numb
       args: ['-n', '-c', String(count), ...interval, '-W', String(waitSeconds), ip],
       environment: { LC_ALL: 'C' },
       timeoutMs: sendingMs + waitSeconds * 1000 + exitMarginMs,
-      isFrequent: true,
     }
     const reply = await programs.run(call).then((result) => judge(ip, result, waitSeconds), explainFailedStart)
     if (reply !== null) return reply
