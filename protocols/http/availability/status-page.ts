@@ -4,9 +4,9 @@
 //   GET  /api/promhive/status_page/preview            the page itself, as HTML
 //   POST /api/promhive/status_page/settings           title, link, logo (base64), timezone; only those given change
 //   POST /api/promhive/status_page/destinations       directory, listen, bucket; likewise. Empty stops publishing there
-//   POST /api/promhive/status_page/services           name, and `target` for each check; `job` tells targets apart
+//   POST /api/promhive/status_page/services           name, and `target` for each check; `job`, `team` tell targets apart
 //   POST /api/promhive/status_page/services/rename    service, name
-//   POST /api/promhive/status_page/services/remove    service; with `target` and `job`, only that check
+//   POST /api/promhive/status_page/services/remove    service; with `target`, `job` and `team`, only that check
 //   POST /api/promhive/status_page/notes              text, and `service` for each that it concerns
 //   POST /api/promhive/status_page/notes/update       text, note
 //   POST /api/promhive/status_page/notes/end          text, note
@@ -68,13 +68,16 @@ export type Publication = Readonly<{
   problem: string | null
 }>
 
+/** What tells targets of one name apart. `job` is '' for any; `team` is absent for any, and '' for none. */
+export type TargetFilter = Readonly<{ job: string; team?: string | undefined }>
+
 export type StatusPageService = Readonly<{
   /** Also the name of its badge, without `.svg`. */
   id: string
   name: string
   state: ServiceState
   /** With their present labels. `isGone` if the server has no such target. */
-  checks: readonly Readonly<{ job: string; instance: string; isGone: boolean }>[]
+  checks: readonly Readonly<{ job: string; instance: string; team: string; isGone: boolean }>[]
 }>
 
 export type StatusNote = Readonly<{

@@ -6,10 +6,12 @@ import { Cancel } from '../../core/base/cancel.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
+import { labelsFromObject } from '../../core/model/labels.ts'
 import { within, type Clock } from '../../core/ports/clock.ts'
 import type { AvailabilityService, ReportResult } from '../availability/service.ts'
-import { keyOf, type CheckName } from './chosen-checks.ts'
+import { isAbout, keyOf } from './chosen-checks.ts'
 import type { PublicHistory } from './public-status.ts'
+import type { CheckName } from './records.ts'
 
 /** The checks of one service. */
 type Group = readonly CheckName[]
@@ -19,8 +21,8 @@ const waitMsMax = 3_000
 
 const groupKey = (group: Group, timezone: string): string => JSON.stringify([timezone, group.map(keyOf)])
 
-const isIn = (group: Group, { name, labels }: TargetAvailability): boolean =>
-  group.some(({ job, instance }) => instance === name && job === (labels['job'] ?? ''))
+const isIn = (group: Group, { labels }: TargetAvailability): boolean =>
+  group.some((name) => isAbout(name, labelsFromObject(labels)))
 
 export class Histories {
   /** Why the last report has failed; null if it has not. */

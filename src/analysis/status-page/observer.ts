@@ -7,7 +7,7 @@ import { sha256Hex } from '../../core/base/digests.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { dayMs } from '../../core/base/time/units.ts'
-import { metricName, metricNameLabel, type Labels } from '../../core/model/labels.ts'
+import { labelValue, metricName, metricNameLabel, type Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
@@ -17,12 +17,12 @@ import { covers, outageAlertNames } from '../availability/maintenance/coverage.t
 import type { MaintenanceWindow, MaintenanceWindows } from '../availability/maintenance/window.ts'
 import { availabilityMetrics } from '../availability/series.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { keyOf, nameOf, targetOf, type CheckName } from './chosen-checks.ts'
+import { isAbout, keyOf, presentNameOf, targetOf } from './chosen-checks.ts'
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
 import type { Notes } from './notes.ts'
 import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
-import type { ChosenCheck } from './records.ts'
+import type { CheckName, ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
 import type { PageSettings } from './settings.ts'
 import { checkStatus, outageAlerts, resultsRangeMs, serviceState, type CheckStatus, type Results } from './states.ts'
@@ -45,7 +45,8 @@ export type Choices = Readonly<{ settings: PageSettings; services: Services; not
 
 /** `live` is null if the target is gone. */
 type Check = Readonly<{ name: CheckName; live: LiveTarget | null }>
-type LiveTarget = KnownTarget & Readonly<{ kind: ReportedKind; alertNames?: readonly string[] | undefined }>
+type LiveTarget = KnownTarget &
+  Readonly<{ name: CheckName; kind: ReportedKind; alertNames?: readonly string[] | undefined }>
 type CheckedService = Readonly<{ id: string; name: string; checks: readonly Check[] }>
 
 const readMsMax = 10_000
@@ -100,7 +101,7 @@ export class Observer {
     })
 
     const results = targets.flatMap((target) => {
-      const { checkedMs } = statusOf(nameOf(target))
+      const { checkedMs } = statusOf(target.name)
       return checkedMs === null ? [] : { checkedMs, nextMs: checkedMs + target.intervalMs }
     })
     // Without the interval, a page whose checks are rare would expire between two of them
@@ -128,9 +129,9 @@ export class Observer {
   #resolve(check: ChosenCheck): Check {
     const target = targetOf(check, this.#sources.targets())
     if (target === undefined) return { name: check, live: null }
-    const name = nameOf(target)
+    const name = presentNameOf(check, this.#sources.targets())
     const alertNames = this.#alertNames.get(keyOf(name))
-    return { name, live: { ...target, kind: this.#sources.kindOf(target), alertNames } }
+    return { name, live: { ...target, name, kind: this.#sources.kindOf(target), alertNames } }
   }
 
   async #tryToRead(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
@@ -153,14 +154,15 @@ export class Observer {
       this.#sources.samples(resultMatchers(targets, exporterSignals), startMs, nowMs),
     ])
     const alertOf = outageAlerts(groups, exporterSignals)
-    const seriesByTarget = Map.groupBy(allSeries, (series) => keyOf(nameOf(series)))
+    const seriesByInstance = Map.groupBy(allSeries, ({ labels }) => labelValue(labels, 'instance'))
 
     const statuses = new Map<string, CheckStatus>()
     for (const target of targets) {
-      const key = keyOf(nameOf(target))
-      const byMetric = Map.groupBy(seriesByTarget.get(key) ?? [], ({ labels }) => metricName(labels))
+      const key = keyOf(target.name)
+      const own = seriesByInstance.get(target.name.instance)?.filter(({ labels }) => isAbout(target.name, labels))
+      const byMetric = Map.groupBy(own ?? [], ({ labels }) => metricName(labels))
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
-        const alert = alertOf(nameOf(target), alertNames)
+        const alert = alertOf(target.name, alertNames)
         const past = { wasDown: this.#downKeys.has(key), observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series: byMetric.get(metric) ?? [], ...past }, nowMs)
       }
@@ -191,8 +193,8 @@ function resultMatchers(targets: readonly LiveTarget[], signals: readonly Export
       availabilityMetrics.up,
       ...signals.map(({ metric }) => metric),
     ]),
-    anyOf('job', (target) => nameOf(target).job),
-    anyOf('instance', (target) => nameOf(target).instance),
+    anyOf('job', (target) => target.name.job),
+    anyOf('instance', (target) => target.name.instance),
   ]
 }
 

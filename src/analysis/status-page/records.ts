@@ -16,8 +16,14 @@ export type Destinations = Readonly<{ listen: string; directory: string; bucket:
 
 export type SettingsRecord = Versioned & StatusPageSettings & Destinations & Readonly<{ feedId: string }>
 
+/**
+ * `hasNamesakes` if another team has a target with this `job` and `instance`. Only then does the team tell targets
+ * apart, so that any other target can change its team.
+ */
+export type CheckName = Readonly<{ job: string; instance: string; team: string; hasNamesakes: boolean }>
+
 /** The labels that a target had at `chosenMs`. It may have been renamed since, and another may have them now. */
-export type ChosenCheck = Readonly<{ job: string; instance: string; chosenMs: number }>
+export type ChosenCheck = CheckName & Readonly<{ chosenMs: number }>
 
 export type ServiceRecord = Versioned & Readonly<{ name: string; addedMs: number; checks: readonly ChosenCheck[] }>
 
@@ -62,7 +68,7 @@ const serviceShape = object({
   id: textOf(isServiceId, 'the id of a service'),
   name: text,
   addedMs: count,
-  checks: list(object({ job: text, instance: text, chosenMs: count })),
+  checks: list(object({ job: text, instance: text, team: text, hasNamesakes: flag, chosenMs: count })),
 })
 const updateShape = object({ ...versioned, noteId: text, atMs: count, text, services: list(text), endsNote: flag })
 const kindShape = textOf((kind) => destinationKinds.some((known) => known === kind), 'a kind of destination')

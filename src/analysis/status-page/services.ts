@@ -1,10 +1,10 @@
 // Lists and changes the services of the status page. A service is a public name for one or more checks.
-import { statusPageLimits } from '../../../protocols/http/availability/status-page.ts'
+import { statusPageLimits, type TargetFilter } from '../../../protocols/http/availability/status-page.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { TargetLookup } from '../../core/model/targets/lookup.ts'
-import { isMeant, keyOf, nameOf, targetOf, type CheckName } from './chosen-checks.ts'
+import { isMeant, keyOf, passes, presentNameOf, targetOf } from './chosen-checks.ts'
 import { readName, refusal } from './input.ts'
-import type { ChosenCheck, ServiceRecord, StatusPageRecords } from './records.ts'
+import type { CheckName, ChosenCheck, ServiceRecord, StatusPageRecords } from './records.ts'
 
 type Dependencies = Readonly<{ nowMs: () => number; targets: () => TargetLookup }>
 
@@ -44,7 +44,7 @@ export class Services {
     const nowMs = Math.floor(this.#deps.nowMs())
     const service = this.#named(name) ?? this.#newService(name, nowMs)
 
-    const checks = new Map(service.checks.map((check) => [keyOf(this.#presentName(check)), check]))
+    const checks = new Map(service.checks.map((check) => [keyOf(presentNameOf(check, this.#deps.targets())), check]))
     for (const added of names) checks.set(keyOf(added), { ...added, chosenMs: nowMs })
     if (checks.size > checksPerServiceMax) throw refusal(`a service can have at most ${checksPerServiceMax} checks`)
     this.#records.save({ ...service, checks: [...checks.values()] })
@@ -61,17 +61,14 @@ export class Services {
   /** Removes a service, or else a check from all services. */
   remove(given: string): void {
     const service = this.#find(given)
-    if (service === undefined) this.removeCheck(given, '', this.list())
+    if (service === undefined) this.removeCheck(given, { job: '' }, this.list())
     else this.#records.save(withOnly(service, []))
   }
 
-  /**
-   * A service goes with its last check.
-   * @param job '' for any.
-   */
-  removeCheck(given: string, job: string, services: readonly ServiceRecord[]): void {
+  /** A service goes with its last check. */
+  removeCheck(given: string, filter: TargetFilter, services: readonly ServiceRecord[]): void {
     const isGiven = (check: ChosenCheck): boolean => {
-      if (job !== '' && this.#presentName(check).job !== job) return false
+      if (!passes(presentNameOf(check, this.#deps.targets()), filter)) return false
       const target = targetOf(check, this.#deps.targets())
       return target === undefined ? check.instance === given : isMeant(given, target)
     }
@@ -79,11 +76,6 @@ export class Services {
     if (affected.length === 0) throw this.#unknown(`service or check ${quote(given)}`)
     const othersOf = ({ checks }: ServiceRecord): ChosenCheck[] => checks.filter((check) => !isGiven(check))
     this.#records.saveAll(affected.map((service) => withOnly(service, othersOf(service))))
-  }
-
-  #presentName(check: ChosenCheck): CheckName {
-    const target = targetOf(check, this.#deps.targets())
-    return target === undefined ? check : nameOf(target)
   }
 
   #named(name: string): ServiceRecord | undefined {

@@ -10,7 +10,8 @@ import { labelValue } from '../../core/model/labels.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { keyOf, nameOf, type CheckName } from './chosen-checks.ts'
+import { isAbout } from './chosen-checks.ts'
+import type { CheckName } from './records.ts'
 
 export type CheckState = 'up' | 'down' | 'unknown'
 export type AlertState = 'pending' | 'firing'
@@ -58,13 +59,13 @@ export function outageAlerts(
     .filter(
       ({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true',
     )
-    .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert })))
-  const byTarget = Map.groupBy(alerts, ({ alert }) => keyOf(nameOf({ labels: alert.presentLabels ?? alert.labels })))
+    .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert, labels: alert.presentLabels ?? alert.labels })))
+  const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
 
   return (name, alertNames) => {
     // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
-    const own = (byTarget.get(keyOf(name)) ?? []).filter(
-      ({ rule }) => !builtInNames.has(rule.name) || alertNames.includes(rule.name),
+    const own = (byInstance.get(name.instance) ?? []).filter(
+      ({ rule, labels }) => isAbout(name, labels) && (!builtInNames.has(rule.name) || alertNames.includes(rule.name)),
     )
     if (own.some(({ alert }) => alert.state === 'firing')) return 'firing'
     // The alert of a rule that fails would stay pending for ever

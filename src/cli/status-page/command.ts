@@ -46,8 +46,9 @@ function addServiceVerbs(verb: Verb, io: ToolIo): void {
     .argument('<target...>', 'its name or address, as `promhive list` shows it')
     .requiredOption('--as <name>', 'the name that the page shows')
     .option('--job <job>', 'the job of the target, if several have its name')
-    .action(async (targets: string[], flags: Flags<{ as: string; job: string }>) => {
-      const form = { name: flags.as, target: targets, job: flags.job }
+    .option('--team <team>', 'the team of the target, if several have its name')
+    .action(async (targets: string[], flags: Flags<{ as: string; job: string; team: string }>) => {
+      const form = { name: flags.as, target: targets, job: flags.job, team: flags.team }
       printChange(`The status page has the service ${flags.as}.`, await addChecks(form, flags, io), io)
     })
 

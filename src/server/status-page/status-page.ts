@@ -5,8 +5,9 @@ import type {
   DestinationKind,
   Publication,
   StatusPageSettings,
+  TargetFilter,
 } from '../../../protocols/http/availability/status-page.ts'
-import { findCheck, nameOf, targetOf } from '../../analysis/status-page/chosen-checks.ts'
+import { findCheck, presentNameOf, targetOf } from '../../analysis/status-page/chosen-checks.ts'
 import { pageHtml } from '../../analysis/status-page/files/page.ts'
 import { Histories } from '../../analysis/status-page/histories.ts'
 import { readListenAddress } from '../../analysis/status-page/input.ts'
@@ -101,9 +102,9 @@ export class StatusPage implements StatusPageBackend {
     const { services: shownServices } = await this.#observer.observe()
     const { title, link, logo, timezone } = settings.current
     const listed = (check: ChosenCheck) => {
-      const target = targetOf(check, this.#deps.roles().targets)
-      const { job, instance } = target === undefined ? check : nameOf(target)
-      return { job, instance, isGone: target === undefined }
+      const { targets } = this.#deps.roles()
+      const { job, instance, team } = presentNameOf(check, targets)
+      return { job, instance, team, isGone: targetOf(check, targets) === undefined }
     }
     const warning = (what: string, problem: string | null): string[] =>
       problem === null ? [] : [`${what}: ${problem}`]
@@ -144,8 +145,8 @@ export class StatusPage implements StatusPageBackend {
     })
   }
 
-  addService(name: string, targets: readonly string[], job: string): Promise<void> {
-    const find = (target: string) => findCheck(target, job, this.#deps.roles().targets)
+  addService(name: string, targets: readonly string[], filter: TargetFilter): Promise<void> {
+    const find = (target: string) => findCheck(target, filter, this.#deps.roles().targets)
     return this.#change(({ services }) => services.add(name, targets.map(find)))
   }
 
@@ -153,10 +154,10 @@ export class StatusPage implements StatusPageBackend {
     return this.#change(({ services }) => services.rename(service, name))
   }
 
-  removeService(service: string, target: string, job: string): Promise<void> {
+  removeService(service: string, target: string, filter: TargetFilter): Promise<void> {
     return this.#change(({ services }) => {
       if (target === '') services.remove(service)
-      else services.removeCheck(target, job, service === '' ? services.list() : [services.require(service)])
+      else services.removeCheck(target, filter, service === '' ? services.list() : [services.require(service)])
     })
   }
 

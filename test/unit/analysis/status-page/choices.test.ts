@@ -12,16 +12,15 @@ import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../../src/core/ports/simulated/random.ts'
 
-function targetNamed(instance: string, { job = 'checks', address = instance, formerNames = {} } = {}) {
+function targetNamed(instance: string, { job = 'checks', team = '', address = instance, formerNames = {} } = {}) {
   const former = Object.entries(formerNames).map(([name, untilMs]) => ({ job, instance: name, machine: '', untilMs }))
   const allLabels = labelsFromObject({ __address__: address, __promhive_former_names__: JSON.stringify(former) })
-  return { labels: labelsFromObject({ job, instance }), allLabels, url: address }
+  return { labels: labelsFromObject({ job, instance, ...(team && { team }) }), allLabels, url: address }
 }
 
 const lookupOf = (...targets) => ({
   all: () => targets,
   customized: () => targets,
-  find: (job, instance) => targets.find(({ labels }) => labels[1] === instance && labels[3] === job),
 })
 
 function newNode(seed = 1) {
@@ -42,7 +41,8 @@ function newNode(seed = 1) {
   }
 }
 
-const check = (instance: string) => ({ job: 'checks', instance })
+const check = (instance: string) => ({ job: 'checks', instance, team: '', hasNamesakes: false })
+const anyJob = { job: '' }
 
 it('a check follows its renames, and not the target that has taken its old name', () => {
   const renamed = targetNamed('c', { formerNames: { a: 200, b: 300 } })
@@ -56,10 +56,33 @@ it('a check follows its renames, and not the target that has taken its old name'
 it('finds a target by name or address, and says what is meant otherwise', () => {
   const site = targetNamed('shop', { address: 'https://shop.example.org' })
   const targets = lookupOf(site, targetNamed('https://a.org'), targetNamed('db'), targetNamed('db', { job: 'mysql' }))
-  expect(findCheck('https://shop.example.org/', '', targets)).toEqual(check('shop'))
-  expect(findCheck('db', 'mysql', targets)).toEqual({ job: 'mysql', instance: 'db' })
-  expect(() => findCheck('db', '', targets)).toThrow('db of the job checks, db of the job mysql')
-  expect(() => findCheck('a.org', '', targets)).toThrow('Did you mean https://a.org?')
+  expect(findCheck('https://shop.example.org/', anyJob, targets)).toEqual(check('shop'))
+  expect(findCheck('db', { job: 'mysql' }, targets)).toEqual({ ...check('db'), job: 'mysql' })
+  expect(() => findCheck('db', anyJob, targets)).toThrow('db of the job checks, db of the job mysql')
+  expect(() => findCheck('a.org', anyJob, targets)).toThrow('Did you mean https://a.org?')
+})
+
+it('tells apart the targets that two teams have under one name', () => {
+  const [red, blue, none] = ['red', 'blue', ''].map((team) => targetNamed('a', { team, address: `${team}:80` }))
+  const all = lookupOf(red, blue, none)
+  expect(() => findCheck('a', anyJob, all)).toThrow('a of the job checks and the team "blue"')
+  expect(() => findCheck('a', { job: '', team: 'green' }, all)).toThrow('no target "a" of the team "green"')
+  expect(findCheck('a', { job: '', team: '' }, all).team).toBe('')
+
+  const chosen = { ...findCheck('blue:80', anyJob, all), chosenMs: 100 }
+  const renamed = (team: string) => targetNamed('b', { team, formerNames: { a: 200 } })
+  expect(targetOf(chosen, all)).toBe(blue)
+  expect(targetOf(chosen, lookupOf(renamed('red'), blue))).toBe(blue)
+  expect(targetOf(chosen, lookupOf(red, renamed('blue')))).toEqual(renamed('blue'))
+  expect(targetOf(chosen, lookupOf(red))).toBeUndefined()
+})
+
+it('a check without namesakes follows a change of its team, and not a later namesake', () => {
+  const [red, blue, green] = ['red', 'blue', 'green'].map((team) => targetNamed('a', { team }))
+  const chosen = { ...findCheck('a', anyJob, lookupOf(blue)), chosenMs: 100 }
+  expect(targetOf(chosen, lookupOf(green))).toBe(green)
+  expect(targetOf(chosen, lookupOf(red, blue))).toBe(blue)
+  expect(targetOf(chosen, lookupOf(red, green))).toBeUndefined()
 })
 
 it('a service collects checks, keeps its id, and goes with its last check', () => {

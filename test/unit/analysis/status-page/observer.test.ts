@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { Histories } from '../../../../src/analysis/status-page/histories.ts'
 import { Observer } from '../../../../src/analysis/status-page/observer.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
@@ -25,15 +26,45 @@ it.each([
   const stored = [seriesOf('up', '1111111'), seriesOf('pg_up', pgUp)]
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
-    targets: () => ({ customized: () => [], find: () => target }),
+    targets: () => ({ customized: () => [], all: () => [target] }),
     ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'PostgresDown', annotations: [], alerts }] }],
     samples: async ([names]) => stored.filter((series) => new RegExp(`^(${names.value})$`).test(series.labels[1])),
   }
   const choices = {
     settings: { current: {} },
-    services: { list: () => [{ id: 'db', name: 'Database', checks: [{ job: 'postgres', instance: 'db' }] }] },
+    services: { list: () => [{ id: 'db', name: 'Database', checks: [{ job: 'postgres', instance: 'db', team: '' }] }] },
     notes: { list: () => [] },
   }
   const observer = new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs))
   expect((await observer.observe()).services[0].state).toBe(expected)
+})
+
+it('shows neither the outage nor the history of another team whose target has the same name', async () => {
+  const results = { red: '1111111', blue: '1111000' }
+  const teams = Object.keys(results)
+  const labelsOf = (team: string) => [...labels, 'team', team]
+  const targets = teams.map((team) => ({ ...target, labels: labelsOf(team) }))
+  const alerts = [{ labels: labelsOf('blue'), state: 'firing' }]
+  const sources = {
+    ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
+    targets: () => ({ customized: () => [], all: () => targets }),
+    ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'TargetDown', annotations: [], alerts }] }],
+    samples: async () =>
+      teams.map((team) => ({ ...seriesOf('up', results[team]), labels: ['__name__', 'up', ...labelsOf(team)] })),
+  }
+  const name = { job: 'postgres', instance: 'db' }
+  const services = teams.map((team) => ({ id: team, name: team, checks: [{ ...name, team, hasNamesakes: true }] }))
+  const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
+  const reported = teams.map((team) => ({ id: team, name: 'db', labels: { ...name, team }, selectedBy: ['db'] }))
+  const report = async ({ groups }) => ({
+    report: { period: {}, targets: reported },
+    groups: groups.map((selected) => ({ total: { selected }, days: [] })),
+  })
+
+  const clock = simulatedClock(nowMs)
+  const status = await new Observer(choices, sources, new Histories({ report }, clock), clock).observe()
+  expect(status.services).toMatchObject([
+    { state: 'up', history: { total: { selected: ['red'] } } },
+    { state: 'down', history: { total: { selected: ['blue'] } } },
+  ])
 })

@@ -4,6 +4,7 @@ import {
   statusPagePath,
   type StatusPageSettings,
   type StatusPageSetup,
+  type TargetFilter,
 } from '../../../../../protocols/http/availability/status-page.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { quote } from '../../../../core/model/labels.ts'
@@ -17,6 +18,9 @@ export type PageState = Omit<StatusPageSetup, 'maySetUp' | 'mayPostNotes'>
 /** '' and false stop publishing there. */
 export type DestinationChanges = Readonly<{ listen?: string; directory?: string; bucket?: boolean }>
 
+/** An empty `team` means the target without one. */
+const filterIn = (form: Form): TargetFilter => ({ job: form.first('job'), team: form.all('team')[0] })
+
 /** A change resolves when it has been published, or that takes too long. An empty `id` means the only open note. */
 export interface StatusPageBackend {
   state(): Promise<PageState>
@@ -24,10 +28,10 @@ export interface StatusPageBackend {
   changeSettings(changes: Partial<StatusPageSettings>): Promise<void>
   /** Tries the destinations on this node first. */
   changeDestinations(changes: DestinationChanges): Promise<void>
-  addService(name: string, targets: readonly string[], job: string): Promise<void>
+  addService(name: string, targets: readonly string[], filter: TargetFilter): Promise<void>
   renameService(service: string, name: string): Promise<void>
   /** With a target, removes only that check: from this service, or for '' from all. */
-  removeService(service: string, target: string, job: string): Promise<void>
+  removeService(service: string, target: string, filter: TargetFilter): Promise<void>
   postNote(text: string, services: readonly string[]): Promise<void>
   updateNote(id: string, text: string): Promise<void>
   endNote(id: string, text: string): Promise<void>
@@ -73,8 +77,8 @@ const changes: readonly Change[] = [
   {
     path: 'services',
     right: 'admin',
-    parameters: ['name', 'target', 'job'],
-    apply: (page, form) => page.addService(form.first('name'), form.all('target'), form.first('job')),
+    parameters: ['name', 'target', 'job', 'team'],
+    apply: (page, form) => page.addService(form.first('name'), form.all('target'), filterIn(form)),
   },
   {
     path: 'services/rename',
@@ -85,8 +89,8 @@ const changes: readonly Change[] = [
   {
     path: 'services/remove',
     right: 'admin',
-    parameters: ['service', 'target', 'job'],
-    apply: (page, form) => page.removeService(form.first('service'), form.first('target'), form.first('job')),
+    parameters: ['service', 'target', 'job', 'team'],
+    apply: (page, form) => page.removeService(form.first('service'), form.first('target'), filterIn(form)),
   },
   {
     path: 'notes',

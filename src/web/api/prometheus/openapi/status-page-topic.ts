@@ -45,12 +45,14 @@ export const statusPage: ApiTopic = {
       required('name', 'The public name.'),
       required('target', 'The name or address of a target. May be repeated.'),
       optional('job', 'Tells targets of the same name apart.'),
+      optional('team', 'Likewise. Empty means the target without a team.'),
     ]),
     change('services/rename', 'Rename a service', [required('service', service), required('name', 'Its new name.')]),
     change('services/remove', 'Remove a service, or one of its checks', [
       optional('service', service),
       optional('target', 'Removes only this check. Without `service`, from all services.'),
       optional('job', 'Tells targets of the same name apart.'),
+      optional('team', 'Likewise. Empty means the target without a team.'),
     ]),
     change('notes', 'Post a note', [
       required('text', 'Plain text.'),

@@ -9,7 +9,7 @@ import { ChangeDialog } from './change-dialog.tsx'
 import { changePage } from './requests.ts'
 import styles from './status-page.module.css'
 
-type Check = Readonly<{ job: string; instance: string }>
+type Check = Readonly<{ job: string; instance: string; team: string }>
 
 /** `old` is null for a new service. */
 type Props = Readonly<{ old: StatusPageService | null; changed: () => void; close: () => void }>
@@ -17,16 +17,16 @@ type Props = Readonly<{ old: StatusPageService | null; changed: () => void; clos
 const pollEveryMs = 5_000
 const choicesMax = 1_000
 
-const keyOf = ({ job, instance }: Check): string => JSON.stringify([job, instance])
+const keyOf = ({ job, instance, team }: Check): string => JSON.stringify([job, instance, team])
 
 function useChecks(selector: string): Check[] {
-  const parameters = { query: `group by (job, instance) (${selector})`, limit: String(choicesMax) }
+  const parameters = { query: `group by (job, instance, team) (${selector})`, limit: String(choicesMax) }
   const { answer } = useApi<Readonly<{ result: readonly Readonly<{ metric: LabelSet }>[] }>>('api/v1/query', {
     parameters,
     everyMs: pollEveryMs,
   })
   return (answer?.data.result ?? [])
-    .map(({ metric: { job = '', instance = '' } }) => ({ job, instance }))
+    .map(({ metric: { job = '', instance = '', team = '' } }) => ({ job, instance, team }))
     .sort((a, b) => a.instance.localeCompare(b.instance))
 }
 
@@ -34,7 +34,7 @@ export function ServiceDialog({ old, changed, close }: Props) {
   const [name, setName] = useState(old?.name ?? '')
   const [checks, setChecks] = useState<readonly Check[]>(old?.checks ?? [])
   const groups = [
-    { title: 'Checks', choices: useChecks('probe_success') },
+    { title: 'Checks', choices: useChecks('up and on (job, instance) probe_success') },
     { title: 'Machines and exporters', choices: useChecks('up unless on (job, instance) probe_success') },
   ]
   const lacks = (list: readonly Check[]) => (check: Check) => !list.some((other) => keyOf(other) === keyOf(check))
@@ -47,10 +47,10 @@ export function ServiceDialog({ old, changed, close }: Props) {
   // Checks are added first, because a service goes with its last one
   const send = async (): Promise<void> => {
     if (old !== null && name !== old.name) await changePage('services/rename', { service: old.name, name })
-    for (const { job, instance } of checks.filter(lacks(old?.checks ?? [])))
-      await changePage('services', { name, target: instance, job })
-    for (const { job, instance } of old?.checks.filter(lacks(checks)) ?? [])
-      await changePage('services/remove', { service: name, target: instance, job })
+    for (const { job, instance, team } of checks.filter(lacks(old?.checks ?? [])))
+      await changePage('services', { name, target: instance, job, team })
+    for (const { job, instance, team } of old?.checks.filter(lacks(checks)) ?? [])
+      await changePage('services/remove', { service: name, target: instance, job, team })
   }
   return (
     <ChangeDialog
@@ -76,7 +76,8 @@ export function ServiceDialog({ old, changed, close }: Props) {
             <optgroup key={title} label={title}>
               {choices.filter(lacks(checks)).map((check) => (
                 <option key={keyOf(check)} value={keyOf(check)}>
-                  {check.instance} ({check.job})
+                  {check.instance} ({check.job}
+                  {check.team && `, team ${check.team}`})
                 </option>
               ))}
             </optgroup>
