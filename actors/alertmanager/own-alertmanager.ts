@@ -1,6 +1,6 @@
 // Lets the rules of a server use its embedded Alertmanager without HTTP: they post alerts to it, and read back which of
 // their alerts it holds as firing.
-import type { Alert } from '../../src/alerting/alertmanager/alerts/alert.ts'
+import { incidentStartMs, type Alert, type AlertIdentity } from '../../src/alerting/alertmanager/alerts/alert.ts'
 import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
 import { isMutedBroadly } from '../../src/alerting/alertmanager/muting/silence-scope.ts'
 import { silenceState } from '../../src/alerting/alertmanager/shared-state.ts'
@@ -48,16 +48,23 @@ export function ownAlertmanager(
     const stored = alertmanager.store.get(alertmanager.store.identityOf(labels))
     return stored === undefined || hasEnded(stored) ? null : stored
   }
+  // Without --silences.send-resolved, the notification log drops a silenced alert when its group notifies again
+  const pagedIncidentStarts = new WeakMap<AlertIdentity, number>()
+  const hasPaged = (alert: Alert): boolean => {
+    if (alertmanager.hasPaged(alert)) pagedIncidentStarts.set(alert.identity, incidentStartMs(alert))
+    return pagedIncidentStarts.get(alert.identity) === incidentStartMs(alert)
+  }
   return {
     lacksAlerts,
     reachesIntegration: (labels) => alertmanager.reachesIntegration(labels),
     isMutedBroadly(labels) {
-      const matching = alertmanager.silences.matching(labels)
-      const active = matching.filter((silence) => silenceState(silence, alertmanager.nowMs()) === 'active')
-      if (!isMutedBroadly(active)) return false
       // Whoever was paged knows of the outage, and often answers with a silence of just the alert's name
       const alert = firingAlert(labels)
-      return alert === null || !alertmanager.hasPaged(alert)
+      if (alert !== null && hasPaged(alert)) return false
+
+      const matching = alertmanager.silences.matching(labels)
+      const active = matching.filter((silence) => silenceState(silence, alertmanager.nowMs()) === 'active')
+      return isMutedBroadly(active)
     },
     deliveries: () => alertmanager.deliveries.list(),
     endFailure: (integration) => alertmanager.deliveries.dismissFailure(integration),

@@ -21,22 +21,24 @@ type Options = {
   downAfterMs?: number
   isHive?: boolean
   flags?: readonly string[]
+  groupBy?: readonly string[]
 }
 
-const alertmanagerText = JSON.stringify({
-  route: {
-    receiver: 'pager',
-    group_by: ['...'],
-    group_wait: '1s',
-    group_interval: '5s',
-    repeat_interval: '4d',
-    routes: [{ matchers: ['alertname=BlindSpot'], receiver: 'nobody' }],
-  },
-  receivers: [{ name: 'nobody' }, { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] }],
-})
+const alertmanagerText = (groupBy: readonly string[]): string =>
+  JSON.stringify({
+    route: {
+      receiver: 'pager',
+      group_by: groupBy,
+      group_wait: '1s',
+      group_interval: '5s',
+      repeat_interval: '4d',
+      routes: [{ matchers: ['alertname=BlindSpot'], receiver: 'nobody' }],
+    },
+    receivers: [{ name: 'nobody' }, { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] }],
+  })
 
 export function watch(targets: Record<string, Target>, options: Options) {
-  const { rules, downAfterMs = 300_000, isHive = false, flags = [] } = options
+  const { rules, downAfterMs = 300_000, isHive = false, flags = [], groupBy = ['...'] } = options
   const all = builtInRules({ downAfterMs, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
   const builtInText = ruleFileText(all.filter(({ name }) => rules.includes(name)))
   // A rule file cannot have them
@@ -72,7 +74,10 @@ export function watch(targets: Record<string, Target>, options: Options) {
     isEmbedded: true,
     configuration: (version) => configurations[version],
     alertmanagerConfiguration: (host) =>
-      alertmanagerConfigurationOf(alertmanagerText, [`--web.external-url=http://${host}`, '--cluster.listen-address=']),
+      alertmanagerConfigurationOf(alertmanagerText(groupBy), [
+        `--web.external-url=http://${host}`,
+        '--cluster.listen-address=',
+      ]),
   })
   onTestFinished(() => world.end())
   calm(world)

@@ -81,6 +81,40 @@ it.for([{ isHive: false }, ...(isLong ? [{ isHive: true }] : [])])('an outage pa
   }
 })
 
+/** The check `db` fails from the start, and so do the requests of `shop`. `other` fails once it is in `refusing`. */
+async function refusingDatabase() {
+  const refusing = new Set(['db'])
+  const refusal = { cause: 'connection refused', detail: '' }
+  const connect = vi.spyOn(idlePorts.prober, 'connect')
+  connect.mockImplementation(async ({ host }) => {
+    return { failure: refusing.has(host) ? refusal : null, phasesMs: {}, ip: '', handshakes: [] } as never
+  })
+  onTestFinished(() => connect.mockRestore())
+
+  const checkOf = (host: string): Target => ({
+    respond: () => 500,
+    labels: { __check_address__: `tcp://${host}:5432`, __promhive_check__: 'true', team: 'shop', machine: `${host}-1` },
+  })
+  const targets = { db: checkOf('db'), other: checkOf('other'), shop: targetOf({ history: 'x'.repeat(20), pages: [] }) }
+  const labels = { check: 'db', instance: 'shop', team: 'shop' }
+  const objectives = [{ name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total', labels }]
+  const all = builtInRules({ downAfterMs: 60_000, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
+  const { groups } = parse(ruleFileText(all.filter(({ name }) => name === 'PortDown')))
+  const server = watch(targets, { rules: [], groupBy: ['alertname'] })
+  server.install(JSON.stringify({ groups: [...groups, { name: 'shop', objectives }] }))
+  await server.begin(20)
+
+  async function silence(silenced: string): Promise<void> {
+    const { world } = server
+    const matchers = silenced.split(' ').map((matcher) => matcher.split(/(=~?|!=)/))
+    const matcherSets = [matchers.map(([name, kind, value]) => ({ name, kind, value }))]
+    const times = { startsAtMs: null, endsAtMs: world.clock.nowMs() + 3_600_000 }
+    const fields = { id: '', createdBy: 'ann', comment: 'known', annotations: {}, matcherSets, ...times }
+    await world.run(world.server('a')!.alertmanager!.alertmanager.silences.set(fields))
+  }
+  return { server, refusing, silence }
+}
+
 it.for([
   { silenced: 'alertname=PortDown', pages: [fast] },
   { silenced: 'job=node', pages: [fast] },
@@ -90,28 +124,10 @@ it.for([
   { silenced: 'machine=db-1', pages: [] },
   { silenced: 'alertname=PortDown', isAfterPage: true, pages: [] },
 ])('pages in place of a silenced check: %o', async ({ silenced, isAfterPage = false, pages }) => {
-  const failure = { cause: 'connection refused', detail: '' }
-  const connect = vi.spyOn(idlePorts.prober, 'connect')
-  connect.mockResolvedValue({ failure, phasesMs: {}, ip: '', handshakes: [] } as never)
-  onTestFinished(() => connect.mockRestore())
-
-  const check = { __check_address__: 'tcp://db:5432', __promhive_check__: 'true', team: 'shop', machine: 'db-1' }
-  const targets = { db: { respond: () => 500, labels: check }, shop: targetOf({ history: outage, pages: [] }) }
-  const labels = { check: 'db', instance: 'shop', team: 'shop' }
-  const objectives = [{ name: 'a', objective: 99.9, total: 'requests_total', failed: 'failures_total', labels }]
-  const all = builtInRules({ downAfterMs: 60_000, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
-  const { groups } = parse(ruleFileText(all.filter(({ name }) => name === 'PortDown')))
-  const server = watch(targets, { rules: [] })
-  server.install(JSON.stringify({ groups: [...groups, { name: 'shop', objectives }] }))
-  await server.begin(20)
-  if (isAfterPage) await server.pass(2 * 60)
-
+  const { server, silence } = await refusingDatabase()
   const { world } = server
-  const matchers = silenced.split(' ').map((matcher) => matcher.split(/(=~?)/))
-  const matcherSets = [matchers.map(([name, kind, value]) => ({ name, kind, value }))]
-  const times = { startsAtMs: null, endsAtMs: world.clock.nowMs() + 3_600_000 }
-  const silence = { id: '', createdBy: 'ann', comment: 'known', annotations: {}, matcherSets, ...times }
-  await world.run(world.server('a')!.alertmanager!.alertmanager.silences.set(silence))
+  if (isAfterPage) await server.pass(2 * 60)
+  await silence(silenced)
   await server.pass(4 * 60)
 
   expect(server.messages.db.map(({ status }) => status)).toEqual(isAfterPage ? ['firing'] : [])
@@ -122,6 +138,22 @@ it.for([
   expect(alertOf('PortDown').state).toBe('firing')
   const isHeld = labelValue(alertOf(fast).annotations, 'summary').endsWith('maintenance of the check db')
   expect(isHeld).toBe(pages.length === 0)
+})
+
+it('remembers the page of a silenced check when its group notifies again, but not for the next outage', async () => {
+  const { server, refusing, silence } = await refusingDatabase()
+  await server.pass(2 * 60)
+  await silence('alertname=PortDown machine!=other-1')
+  refusing.add('other')
+  await server.pass(3 * 60)
+  expect([server.messages.db.length, server.messages.other.length, server.messages.shop.length]).toEqual([1, 1, 0])
+
+  refusing.delete('db')
+  await server.pass(2 * 60)
+  expect(server.messages.shop).toEqual([])
+  refusing.add('db')
+  await server.pass(2 * 60)
+  expect(server.messages.shop.map(({ labels }) => labels.alertname)).toEqual([fast])
 })
 
 it('pages although its label `instance` is the former name of a target', async () => {
