@@ -101,7 +101,7 @@ export type RequestObjective = Readonly<{
   labels: LabelMap
   /** The objective at the period's end. */
   percent: number
-  /** The share of the period's requests that have succeeded, in percent and rounded down; null without requests. */
+  /** The estimated share of the period's requests that succeeded, in percent and rounded down; null without any. */
   successPercent: number | null
   /** Whether that reaches the objective; null without requests. */
   isMet: boolean | null
@@ -175,3 +175,7 @@ export function printBudget(remaining: number | null): string {
   if (remaining === null) return 'no data'
   return remaining < 0 ? `overspent by ${percentOfRatio(-remaining)} %` : `${percentOfRatio(remaining)} % left`
 }
+
+/** It goes with every table of the figures. */
+export const estimateNote =
+  'The figures for requests are estimates. Failures while this server was stopped count only in part, or not at all.'

@@ -8,7 +8,7 @@ import {
   type ReportPeriod,
   type TargetAvailability,
 } from '../../../protocols/http/availability/reports.ts'
-import { printBudget, type RequestObjective } from '../../../protocols/http/availability/objectives.ts'
+import { estimateNote, printBudget, type RequestObjective } from '../../../protocols/http/availability/objectives.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { lengthMs } from '../../core/base/time/ranges.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -112,6 +112,7 @@ export function notesOf(
       `The data begins on ${printLocalMinutes(dataStartMs, period.timezone)}, so the figures cover only a part of this period.`,
     )
 
+  if (objectives.length > 0) notes.push(estimateNote)
   if (historyCommand !== null) notes.push(`To keep the samples for these reports for 400 days: ${historyCommand}`)
   return notes
 }

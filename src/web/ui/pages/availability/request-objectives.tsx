@@ -3,6 +3,7 @@ import { Pencil, Plus } from 'lucide'
 import { useState } from 'preact/hooks'
 import { printPercent } from '../../../../../protocols/http/availability/reports.ts'
 import {
+  estimateNote,
   objectivesPath,
   type ObjectiveList,
   type ObjectiveSource,
@@ -60,6 +61,7 @@ export function RequestObjectives({ shown, periodStartMs, reload }: FoundObjecti
           ))}
         </Table>
       )}
+      {shown.length > 0 && <p class="hint">{estimateNote}</p>}
       {savesRules(flags) && (
         <p class="unprinted">
           <Button icon={Plus} onClick={() => setEdited({ source: null })}>
