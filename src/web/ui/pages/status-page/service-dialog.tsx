@@ -19,6 +19,11 @@ const choicesMax = 1_000
 
 const keyOf = ({ job, instance, team }: Check): string => JSON.stringify([job, instance, team])
 
+function choiceText({ job, instance, team }: Check, choices: readonly Check[]): string {
+  const hasNamesakes = choices.some((other) => other.instance === instance && other.job === job && other.team !== team)
+  return hasNamesakes && team !== '' ? `${instance} (${job}, team ${team})` : `${instance} (${job})`
+}
+
 function useChecks(selector: string): Check[] {
   const parameters = { query: `group by (job, instance, team) (${selector})`, limit: String(choicesMax) }
   const { answer } = useApi<Readonly<{ result: readonly Readonly<{ metric: LabelSet }>[] }>>('api/v1/query', {
@@ -76,8 +81,7 @@ export function ServiceDialog({ old, changed, close }: Props) {
             <optgroup key={title} label={title}>
               {choices.filter(lacks(checks)).map((check) => (
                 <option key={keyOf(check)} value={keyOf(check)}>
-                  {check.instance} ({check.job}
-                  {check.team && `, team ${check.team}`})
+                  {choiceText(check, choices)}
                 </option>
               ))}
             </optgroup>
