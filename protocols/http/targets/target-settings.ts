@@ -32,5 +32,8 @@ export const noMachine = 'none'
 /** The value of `team` that takes a target's team away. */
 export const noTeam = 'none'
 
+/** The value with which `promhive add --replace` takes a setting, a login or a proxy away. */
+export const noSetting = 'none'
+
 /** The name of a setting on the command line, without the leading dashes. */
 export const flagOf = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)

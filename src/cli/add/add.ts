@@ -12,16 +12,25 @@ import {
   tryReplacements,
   tryTarget,
 } from '../../server/targets/mod.ts'
-import type { SavedTarget, SetupChange, TargetContext, TargetRequest, Trial } from '../../server/targets/mod.ts'
+import type {
+  ListedTarget,
+  SavedTarget,
+  SetupChange,
+  TargetContext,
+  TargetRequest,
+  Trial,
+} from '../../server/targets/mod.ts'
 import { ignoreAlso } from '../git/ignore-file.ts'
 import { describeDisks } from '../init/exporters.ts'
 import { listenerUrl } from '../init/local-service.ts'
+import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { hiveAdvice, reloadServer } from './activation.ts'
 import { targetContext } from './context.ts'
 import { findInstallation, type Installation } from '../init/installation.ts'
 import { readLogin, type LoginFlags } from './login.ts'
 import { adviceOnProxy, withProxy, type ProxyFlags } from './proxy.ts'
+import { lostFlags } from './target-flags.ts'
 
 export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'headers' | 'keepsLoginOf'> &
   LoginFlags &
@@ -52,8 +61,8 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   const request = { target, ...options, ...durations, ...(headers !== null && { headers }) }
   const { replacements, isMachine } = replace
     ? await tryReplacements(request, context)
-    : { replacements: [{ id: null, trial: await tryTarget(request, context) }], isMachine: false }
-  const trials = replacements.map((replacement) => replacement.trial)
+    : { replacements: [], isMachine: false }
+  const trials = replace ? replacements.map((replacement) => replacement.trial) : [await tryTarget(request, context)]
   const trial = trials.find(({ problem }) => problem !== null) ?? trials[0]!
   if (trial.check !== null && installation.flags.agent)
     throw new PromhiveError(
@@ -66,8 +75,9 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
       `cannot add ${trial.address}: ${trial.problem}\nTo add it anyway, give --force.${adviceOnProxy(trial)}`,
     )
 
+  const listedBefore = await listTargets(context)
   // The advice on disks is the same for all machines, so only the first one gets it
-  const advises = !(await listTargets(context)).some(({ id, job }) => id !== null && job === 'node')
+  const advises = !listedBefore.some(({ id, job }) => id !== null && job === 'node')
   const isWholeMachine = isMachine && options.ports === undefined
   const savedTargets = replace
     ? await changeTargets(replacements, context, { isWholeMachine })
@@ -79,6 +89,15 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
     const verb = replace ? 'Changed' : 'Added'
     io.print(isNew ? `${verb} ${instance} (${detail}) in ${file}` : `${instance} is already in ${file}`)
     for (const line of [...notes, ...describeDisks(instance, disks ?? null, { advises })]) io.printError(line)
+  }
+  if (replace) {
+    const listedAfter = await listTargets(context)
+    for (const [index, { id }] of replacements.entries())
+      printLoss(
+        listedBefore.find((old) => old.id === id),
+        listedAfter.find((next) => next.id === savedTargets[index]!.id),
+        io,
+      )
   }
   if (trial.check?.kind === 'cron') printCrontab(trial.check, savedTargets[0]!.cronToken, installation, io)
   for (const warning of new Set(trials.flatMap(({ warnings }) => warnings))) io.printError(warning)
@@ -95,6 +114,13 @@ async function saveNew(trial: Trial, context: TargetContext): Promise<SavedTarge
     if (!(thrown instanceof PromhiveError) || thrown.detail['isReplaceable'] !== true) throw thrown
     throw new PromhiveError(thrown.code, `${thrown.message}.\nTo replace it, give --replace.`)
   }
+}
+
+/** A target is undefined if somebody else has removed it meanwhile. */
+function printLoss(before: ListedTarget | undefined, after: ListedTarget | undefined, io: ToolIo): void {
+  if (before === undefined || after === undefined) return
+  const lost = lostFlags(before, after)
+  if (lost.length > 0) io.printError(oneLine(`${after.instance} no longer has ${lost.join(' ')}`))
 }
 
 function printChange({ file, purpose, addedText }: SetupChange, io: ToolIo): void {

@@ -1,16 +1,13 @@
 // `promhive list`: the targets in the files of a directory that `promhive init` wrote.
 import { dirname, relative } from 'node:path'
-import { flagOf, settingNames } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import { listTargets } from '../../server/targets/listing.ts'
-import type { TargetRequest } from '../../server/targets/mod.ts'
-import { shellWord } from '../../core/base/escapes.ts'
-import { optionsOfCheck, type Check } from '../../ingest/checks/definition.ts'
 import { layOutColumns } from '../amtool/columns.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { targetContext } from './context.ts'
+import { flagsOf } from './target-flags.ts'
 import { findInstallation } from '../init/installation.ts'
 
 export async function list(directory: string | undefined, io: ToolIo): Promise<void> {
@@ -18,12 +15,12 @@ export async function list(directory: string | undefined, io: ToolIo): Promise<v
   const problems: string[] = []
   const targets = await listTargets({ ...context, onSkippedFile: (problem) => problems.push(problem) })
   // `job` is the target's own label, or ''. `scrapeJob` is the name of the job that reads the target
-  const rows = targets.map(({ instance, job, scrapeJob, address, file, check, machine, request }) => [
-    redactUrl(instance),
-    job || scrapeJob,
-    redactUrl(address),
-    relative(dirname(context.configFile), file),
-    [...(check === null ? [] : describeOptions(check)), ...describeSettings({ ...request, machine })].join(' '),
+  const rows = targets.map((target) => [
+    redactUrl(target.instance),
+    target.job || target.scrapeJob,
+    redactUrl(target.address),
+    relative(dirname(context.configFile), target.file),
+    flagsOf(target).join(' '),
   ])
   const hasOptions = rows.some((row) => row.at(-1) !== '')
   const headings = ['NAME', 'JOB', 'ADDRESS', 'FILE', hasOptions ? 'OPTIONS' : '']
@@ -32,18 +29,4 @@ export async function list(directory: string | undefined, io: ToolIo): Promise<v
 
   // A script must not take an incomplete list for the whole
   if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', problems.join('\n'))
-}
-
-/** The flags of `promhive add` for the check. */
-function describeOptions(check: Check): string[] {
-  const { tokenHash: _, formerNames: _formerNames, insecure, secretFile, ...options } = optionsOfCheck(check)
-  const flags = Object.entries(options).map(([name, value = '']) => `--${name}=${shellWord(value)}`)
-  if (insecure !== undefined) flags.push('--insecure')
-  if (secretFile !== undefined) flags.push('(with secrets)')
-  return flags
-}
-
-function describeSettings(request: TargetRequest): string[] {
-  const names = ['machine', 'team', ...settingNames] as const
-  return names.flatMap((name) => (request[name] ? [`--${flagOf(name)}=${shellWord(request[name])}`] : []))
 }

@@ -1,5 +1,6 @@
 // Reads the login and the headers of a check. They come from files or the terminal, because the history of a shell and
 // the list of processes show a command's arguments.
+import { noSetting } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { isHeader } from '../../ingest/checks/secrets.ts'
@@ -22,6 +23,7 @@ export async function readLogin(flags: LoginFlags, io: ToolIo): Promise<Record<s
   if (user === undefined && passwordFile !== undefined) throw refusal('cannot use --password-file without --user')
   const headers = headersFile === undefined ? null : readHeaders(headersFile, io)
   if (user === undefined) return headers
+  if (user === noSetting && passwordFile === undefined) return headers ?? {}
 
   if (user === '' || user.includes(':')) throw refusal('cannot use this --user: give only a name, without a colon')
   if (headers?.['authorization'] !== undefined) throw refusal(`cannot use --user: ${headersFile} has Authorization`)

@@ -40,13 +40,20 @@ export async function separateSecrets(
   const warnings = showsQuery ? ['Every viewer sees the query of this URL. To hide it, remove and add the check.'] : []
 
   const url = hiddenQuery.test(given.address) ? storedUrl(given.address, listed, files) : given.address
-  const kept = keptSecrets(url, request, listed, files)
-  const { headers = kept?.headers ?? {}, proxyUrl = kept?.proxyUrl } = request
-  const hasSecrets = url !== address || Object.keys(headers).length > 0 || proxyUrl !== undefined
+  const old = listed.find(({ file }) => files.idOf(file) === request.keepsLoginOf)
+  const oldSecrets = old === undefined ? null : files.secretsOf(old)
+  // A login and a proxy are only meant for their site
+  const kept = oldSecrets !== null && new URL(oldSecrets.url).origin === new URL(url).origin ? oldSecrets : null
+  const { headers = kept?.headers ?? {}, proxyUrl = kept?.proxyUrl ?? null } = request
+  const lostHeaders = Object.keys(oldSecrets?.headers ?? {}).filter((name) => !Object.hasOwn(headers, name))
+  if (lostHeaders.length > 0) warnings.push(`The check no longer sends its login or headers: ${lostHeaders.join(', ')}`)
+  if (oldSecrets?.proxyUrl !== undefined && proxyUrl === null) warnings.push('The check no longer uses its proxy.')
+
+  const hasSecrets = url !== address || Object.keys(headers).length > 0 || proxyUrl !== null
   if (!hasSecrets) return { check: given, secrets: null, warnings }
 
   const secretFile = secretFileOf(fileNameFor(request.name ?? address))
-  const secrets = { url, headers, ...(proxyUrl !== undefined && { proxyUrl }) }
+  const secrets = { url, headers, ...(proxyUrl !== null && { proxyUrl }) }
   return { check: { ...given, address, secretFile }, secrets, warnings }
 }
 
@@ -57,16 +64,4 @@ function storedUrl(address: string, listed: readonly FileTarget[], files: Target
     if (secrets !== null) return secrets.url
   }
   throw new PromhiveError('BAD_REQUEST', `cannot check ${address}: its query is not known here, so give the whole URL`)
-}
-
-/** The login and the proxy of the check that the request changes, as long as that stays on its site. */
-function keptSecrets(
-  url: string,
-  { keepsLoginOf }: TargetRequest,
-  listed: readonly FileTarget[],
-  files: TargetFiles,
-): CheckSecrets | null {
-  const old = listed.find(({ file }) => files.idOf(file) === keepsLoginOf)
-  const secrets = old === undefined ? null : files.secretsOf(old)
-  return secrets !== null && new URL(secrets.url).origin === new URL(url).origin ? secrets : null
 }

@@ -55,11 +55,6 @@ export function findReplaced(target: NewTarget, listed: readonly FileTarget[], f
   const names = [replaced, ...others].map((other) => other.instance).join(', ')
   if (others.length > 0)
     throw new PromhiveError('BAD_REQUEST', `cannot replace ${instance}: give one of the names ${names}`)
-  if (!files.isAdded(replaced))
-    throw new PromhiveError(
-      'BAD_REQUEST',
-      `cannot replace ${instance}: \`promhive add\` has not written it. Edit ${replaced.file}`,
-    )
   return replaced
 }
 

@@ -80,7 +80,7 @@ export async function warningsOfExporter(site: URL, http: Http): Promise<string[
   return [`Warning: a web site is only checked for being up. To collect the metrics that it serves, add ${url.href}`]
 }
 
-function exporterTarget(url: URL, job: string, name: string | undefined): NewTarget {
+export function exporterTarget(url: URL, job: string, name: string | undefined): NewTarget {
   const labels = {
     job,
     instance: `${name ?? url.hostname}:${portOf(url)}`,

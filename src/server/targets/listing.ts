@@ -75,7 +75,7 @@ export function findById(id: string, listed: readonly FileTarget[], files: Targe
 }
 
 /** The text, or the address with a hidden query that `promhive add` has made of it. */
-async function asListed(text: string, listed: readonly FileTarget[]): Promise<string> {
+export async function asListed(text: string, listed: readonly FileTarget[]): Promise<string> {
   if (!/^\s*https?:\/\/.*\?/i.test(text)) return text
   const given = addressOf(parseArgument(text, { isPage: true }))
   return listed.some(({ address }) => address === text || address === given) ? text : withHiddenQuery(given)
@@ -100,13 +100,11 @@ function targetFilter(text: string, argument: Argument | null): (target: FileTar
 /**
  * Throws if there is none.
  * @param given the address or name of a target, or a machine, which stands for all its exporters.
- * @param verb for the messages of errors.
  */
-export async function findByText(
+export async function findToRemove(
   given: string,
   listed: readonly FileTarget[],
   files: TargetFiles,
-  verb: 'remove' | 'replace',
 ): Promise<FileTarget[]> {
   const text = await asListed(given, listed)
   const isPage = listed.some(({ address }) => address === text)
@@ -129,7 +127,7 @@ export async function findByText(
   if (onAllNodes.length === 0)
     throw new PromhiveError(
       'NOT_FOUND',
-      `cannot ${verb} ${text}: ${files.config.file} and its files have no such target`,
+      `cannot remove ${text}: ${files.config.file} and its files have no such target`,
     )
 
   // Of several checks of one address, those with a name of their own are selected by that name
@@ -138,8 +136,8 @@ export async function findByText(
   const matching = unnamedChecks.length > 0 ? unnamedChecks : ofThisNode
   if (matching.length === 0) {
     const otherNames = onAllNodes.map(({ instance }) => instance).join(', ')
-    const advice = `To ${verb} that of another node, give its name: ${otherNames}`
-    throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${text}: ${nodeName} has no such target. ${advice}`)
+    const advice = `To remove that of another node, give its name: ${otherNames}`
+    throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${nodeName} has no such target. ${advice}`)
   }
 
   // Whole files are changed, so each must come from `promhive add` and have no other targets
@@ -149,7 +147,7 @@ export async function findByText(
   if (unremovable !== undefined)
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot ${verb} ${unremovable.instance}: \`promhive add\` has not written it. Edit ${unremovable.file}`,
+      `cannot remove ${unremovable.instance}: \`promhive add\` has not written it. Edit ${unremovable.file}`,
     )
 
   return matching

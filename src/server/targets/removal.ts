@@ -3,7 +3,7 @@ import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import { editableLabels } from './changes.ts'
 import type { FilesContext } from './context.ts'
-import { describeTarget, editableTargets, findById, findByText, type ListedTarget } from './listing.ts'
+import { describeTarget, editableTargets, findById, findToRemove, type ListedTarget } from './listing.ts'
 import { namesOf, positionOf } from './parents.ts'
 import { TargetFiles } from './target-files.ts'
 
@@ -20,9 +20,7 @@ export async function removeTarget(selection: Selection, context: FilesContext):
   const files = await TargetFiles.open(context)
   const listed = await files.list()
   const selected =
-    'id' in selection
-      ? [findById(selection.id, listed, files)]
-      : await findByText(selection.target, listed, files, 'remove')
+    'id' in selection ? [findById(selection.id, listed, files)] : await findToRemove(selection.target, listed, files)
 
   const remaining = listed.filter((target) => !selected.includes(target))
   const remainingNames = new Set(remaining.map(positionOf).flatMap(namesOf))

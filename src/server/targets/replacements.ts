@@ -1,14 +1,23 @@
-// `promhive add --replace`: finds the targets that its argument stands for, and tries them with the new settings.
-import { thresholdNames } from '../../../protocols/http/targets/target-settings.ts'
+// `promhive add --replace`: finds the targets that its argument stands for, and tries them with what is given
+// and what they keep.
+import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
+import {
+  noSetting,
+  settingNames,
+  settingsByKind,
+  thresholdNames,
+} from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { isOnlyAName, parseArgument } from './argument.ts'
+import { addressOf, isOnLoopback, isOnlyAName, parseArgument } from './argument.ts'
 import type { TargetContext } from './context.ts'
+import { findReplaced } from './duplicates.ts'
+import { exporterTarget } from './exporter-trial.ts'
 import { nodeExporterPort } from './exporters.ts'
-import { describeTarget, findByText } from './listing.ts'
+import { asListed, describeTarget } from './listing.ts'
 import { isExporter, targetsOnHost, withoutPort } from './machines.ts'
-import type { TargetRequest } from './request.ts'
+import { parseTarget, type TargetRequest } from './request.ts'
 import type { Replacement } from './saving.ts'
-import { TargetFiles, type FileTarget } from './target-files.ts'
+import { TargetFiles, type FileTarget, type NewTarget } from './target-files.ts'
 import { tryTarget } from './trial.ts'
 
 const portOf = ({ address }: FileTarget): number => Number(address.slice(withoutPort(address).length + 1))
@@ -23,43 +32,75 @@ export async function tryReplacements(request: TargetRequest, context: TargetCon
   const ofMachine = await tryExporters(request, listed, files, context)
   if (ofMachine.length > 0) return { replacements: ofMachine, isMachine: true }
 
-  const name = request.target.trim()
-  if (givesOnlyTeam(request)) {
-    const [old, ...others] = (await findByText(name, listed, files, 'replace')) as [FileTarget, ...FileTarget[]]
-    const names = [old, ...others].map(({ instance }) => instance).join(', ')
-    if (others.length > 0)
-      throw new PromhiveError('BAD_REQUEST', `cannot replace ${old.address}: give one of the names ${names}`)
-    return { replacements: [await tryWithTeam(old, request.team, files, context)], isMachine: false }
-  }
-
-  const check = listed.find((target) => !isExporter(target) && target.instance === name && target.address !== name)
-  if (check === undefined)
-    return { replacements: [{ id: null, trial: await tryTarget(request, context) }], isMachine: false }
-  if (!files.isAdded(check))
+  const text = request.target.trim()
+  const named = listed.find((target) => !isExporter(target) && target.instance === text && target.address !== text)
+  const old = named ?? findReplaced(await identityOf(request, listed, files), listed, files)
+  if (!files.isAdded(old))
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot replace ${name}: \`promhive add\` has not written it. Edit ${check.file}`,
+      `cannot replace ${old.instance}: \`promhive add\` has not written it. Edit ${old.file}`,
     )
 
-  const trial = await tryTarget({ name, ...request, target: check.address }, context)
-  return { replacements: [{ id: files.idOf(check.file), trial }], isMachine: false }
+  const { request: present } = describeTarget(old, null, files)
+  // Without a scheme, the argument may be the name of an exporter, and says nothing of its path
+  const target = named === undefined && text.includes('://') ? text : present.target
+  const changed = keepsDefinition(request)
+    ? { ...present, ...request, target }
+    : { ...(named !== undefined && { name: text }), ...request, target: named?.address ?? text }
+  return { replacements: [await tryInPlaceOf(old, changed, files, context)], isMachine: false }
 }
 
-/** Such a request only says who is notified. It must not cost a target its keyword, its login or its thresholds. */
-function givesOnlyTeam(request: TargetRequest): request is TargetRequest & Readonly<{ team: string }> {
-  const { target: _, team, ...others } = request
-  return team !== undefined && Object.keys(others).length === 0
+/** The address and the name that the request would give a target. They select the one that it replaces. */
+async function identityOf(
+  request: TargetRequest,
+  listed: readonly FileTarget[],
+  files: TargetFiles,
+): Promise<NewTarget> {
+  const target = await asListed(request.target.trim(), listed)
+  // A keyword that is kept has made a web site even of the URL of /metrics
+  const isListedPage = keepsDefinition(request) && listed.some(({ address }) => address === target)
+  const isPage = isListedPage || (request.keyword ?? request.status) !== undefined
+  const argument = isOnlyAName(target) ? null : parseArgument(target, { isPage })
+  if (argument === null || argument.kind === 'machine')
+    throw new PromhiveError('NOT_FOUND', `cannot replace ${target}: \`promhive add\` has written no such target`)
+
+  const nodeName = isOnLoopback(argument) ? files.nodeName : null
+  const { address, labels } =
+    argument.kind === 'exporter'
+      ? exporterTarget(argument.url, '', request.name ?? nodeName ?? undefined)
+      : { address: addressOf(argument), labels: { instance: request.name ?? addressOf(argument) } }
+  return { address, labels: { ...labels, ...(nodeName !== null && { [nodeLabelName]: nodeName }) } }
 }
 
-async function tryWithTeam(
+async function tryInPlaceOf(
   old: FileTarget,
-  team: string,
+  request: TargetRequest,
   files: TargetFiles,
   context: TargetContext,
 ): Promise<Replacement> {
   const id = files.idOf(old.file)
-  const { request } = describeTarget(old, id, files)
-  return { id, trial: await tryTarget({ ...request, team, keepsLoginOf: id }, context) }
+  const merged = withKeptSettings(request, describeTarget(old, id, files).request)
+  return { id, trial: await tryTarget({ ...merged, keepsLoginOf: id }, context) }
+}
+
+/** These say what a target is, and are given together: leaving one out removes it. */
+const definingOptions = ['name', 'job', 'keyword', 'status', 'insecure', 'everyMs', 'schedule', 'graceMs'] as const
+
+/** True for a request that only changes other things, such as a team, a setting or a login. */
+function keepsDefinition({ target: _, ...options }: TargetRequest): boolean {
+  return Object.keys(options).length > 0 && definingOptions.every((name) => options[name] === undefined)
+}
+
+/** Adds the old time zone, and each old setting that the request neither gives nor removes. */
+function withKeptSettings(request: TargetRequest, old: TargetRequest): TargetRequest {
+  const { kind } = parseTarget(request)
+  const merged = { ...(kind === 'cron' && old.timezone !== undefined && { timezone: old.timezone }), ...request }
+  for (const name of settingNames) {
+    const value = request[name] ?? (settingsByKind[kind].includes(name) ? old[name] : undefined)
+    if (value === undefined || value === noSetting) delete merged[name]
+    else merged[name] = value
+  }
+  return merged
 }
 
 /**
@@ -89,14 +130,13 @@ async function tryExporters(
   const isOfCheck = listed.some(({ instance }) => instance === text)
   const hasMoved = found.length === 0 && argument !== null && !isOfCheck
   const exporters = hasMoved ? withName(request.name) : found
-  if (givesOnlyTeam(given)) return Promise.all(found.map((old) => tryWithTeam(old, given.team, files, context)))
   if (request.job !== undefined && exporters.length > 1) {
     const addresses = exporters.map(({ address }) => address).join(', ')
     throw new PromhiveError('BAD_REQUEST', `cannot use one job for several exporters: change one of ${addresses}`)
   }
 
   const nodeExporters = exporters.filter((target) => target.job === 'node' || portOf(target) === nodeExporterPort)
-  const tryExporter = async (old: FileTarget): Promise<Replacement> => {
+  const tryExporter = (old: FileTarget): Promise<Replacement> => {
     const { target, name, job } = describeTarget(old, null, files).request
     const changed = {
       ...(name !== undefined && { name }),
@@ -107,7 +147,7 @@ async function tryExporters(
     // Without any node exporter, the trial refuses the thresholds
     if (nodeExporters.length > 0 && !nodeExporters.includes(old))
       for (const threshold of thresholdNames) delete changed[threshold]
-    return { id: files.idOf(old.file), trial: await tryTarget(changed, context) }
+    return tryInPlaceOf(old, changed, files, context)
   }
   return Promise.all(exporters.map(tryExporter))
 }

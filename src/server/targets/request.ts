@@ -41,8 +41,8 @@ type TargetDescription = Readonly<{
   insecure?: boolean
   /** The login or the headers of a site's check, by their names in lower case. */
   headers?: Readonly<Record<string, string>>
-  /** The proxy of a site's check, in place of its job's. It may have a password. */
-  proxyUrl?: string
+  /** The proxy of a site's check, in place of its job's. It may have a password. Null removes a kept one. */
+  proxyUrl?: string | null
   /** The id of a check whose `headers` and `proxyUrl` apply if none are given. */
   keepsLoginOf?: string
   /** Lets a new host get the credentials of the job. */
@@ -58,6 +58,13 @@ type TargetDescription = Readonly<{
 
 /** `check` is null for exporters. That of a cron job has no token yet. */
 export type ParsedRequest = Readonly<{ argument: Argument; check: Check | null; settings: MonitoringSettings }>
+
+/** With a keyword or a status, even the URL of /metrics is a web site. */
+export function parseTarget(
+  request: Readonly<{ target: string; keyword?: string | undefined; status?: string | undefined }>,
+): Argument {
+  return parseArgument(request.target, { isPage: request.keyword !== undefined || request.status !== undefined })
+}
 
 /** Throws unless the request is valid. */
 export function parseRequest(request: TargetRequest): ParsedRequest {
@@ -83,7 +90,7 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
     grace: graceMs === undefined ? undefined : printDuration(graceMs),
   }
   const [givenOption] = Object.entries(options).flatMap(([option, value]) => (value === undefined ? [] : [option]))
-  const argument = parseArgument(request.target, { isPage: keyword !== undefined || status !== undefined })
+  const argument = parseTarget(request)
   const address = addressOf(argument)
   const settings = parseSettings(request, argument.kind)
   if (request.headers !== undefined && argument.kind !== 'site')

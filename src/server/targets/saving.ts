@@ -7,7 +7,7 @@ import { unsetTokenHash } from './argument.ts'
 import { inPlaceOf, withFollowers, withFormerName, type Change, type ChangeOptions } from './changes.ts'
 import { planSetup } from './check-setup.ts'
 import { inSlices, type TargetContext } from './context.ts'
-import { findDuplicate, findReplaced, notesOnExisting, refuseOtherSettings, refuseTakenNames } from './duplicates.ts'
+import { findDuplicate, notesOnExisting, refuseOtherSettings, refuseTakenNames } from './duplicates.ts'
 import type { TriedTarget } from './findings.ts'
 import { editableTargets, findById } from './listing.ts'
 import { isExporter, teamOfMachine } from './machines.ts'
@@ -32,8 +32,8 @@ export type SavedTarget = Pick<TriedTarget, 'detail' | 'disks'> &
     setupChanges: readonly SetupChange[]
   }>
 
-/** A trial, and the id of the target that it replaces. With null, that target has its name, or else its address. */
-export type Replacement = Readonly<{ id: string | null; trial: Trial }>
+/** A trial, and the id of the target that it replaces. */
+export type Replacement = Readonly<{ id: string; trial: Trial }>
 
 /** Also saves a target that was down in its trial. */
 export async function saveTarget(trial: Trial, context: TargetContext): Promise<SavedTarget[]> {
@@ -118,7 +118,7 @@ function planChange(
       `cannot change one target into the exporters of ${trial.address}: give a port`,
     )
 
-  const old = findById(id ?? files.idOf(findReplaced(tried, listed, files).file), listed, files)
+  const old = findById(id, listed, files)
   const next = inPlaceOf(old, tried, trial.request, options)
 
   const others = listed.filter((other) => other !== old)

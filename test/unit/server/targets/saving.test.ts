@@ -112,6 +112,64 @@ it.each([
   expect([await home.list(), secrets()]).toEqual(before)
 })
 
+async function withShop() {
+  const home = setUp()
+  writeFileSync(home.at('password'), 'hidden')
+  await home.add('tcp://127.0.0.2:1', { name: 'router' })
+  const login = { user: 'kim', passwordFile: home.at('password') }
+  await home.add(site, { name: 'shop', keyword: 'a', team: 'pay', downAfter: '1m', objective: '99', ...login })
+  return { ...home, options: async () => /^.*\/shop +\S+ +(.*)$/m.exec(await home.list())![1] }
+}
+
+it.each([
+  [{ objective: '99.9' }, '--keyword=a (with secrets) --team=pay --down-after=1m --objective=99.9', '--objective=99'],
+  [{ objective: 'none' }, '--keyword=a (with secrets) --team=pay --down-after=1m', '--objective=99'],
+  [
+    { behind: 'router' },
+    '--keyword=a (with secrets) --team=pay --down-after=1m --behind=router --objective=99',
+    undefined,
+  ],
+  [{ name: 'other' }, '(with secrets) --team=pay --down-after=1m --objective=99', '--name=shop --keyword=a'],
+  [{}, '(with secrets) --team=pay --down-after=1m --objective=99', '--name=shop --keyword=a'],
+])('--replace with %j leaves %s, and names what is gone', async (flags, options, lost) => {
+  const home = await withShop()
+  const output = await home.add(site, { replace: true, ...flags })
+  expect([await home.options(), /no longer has (.*)/.exec(output)?.[1]]).toEqual([options, lost])
+})
+
+it('gives no login to another site, and says so', async () => {
+  const home = await withShop()
+  const output = await home.add('http://127.0.0.1:2/shop', { replace: true, name: 'shop', keyword: 'a' })
+  expect(output).toContain('no longer sends its login or headers: authorization')
+  expect(output).toContain(`shop no longer has the address ${site}`)
+  expect(await home.options()).toBe('--keyword=a --team=pay --down-after=1m --objective=99')
+})
+
+it('keeps the proxy of a check that gets a keyword', async () => {
+  const home = setUp()
+  const page = 'http://shop.invalid/a'
+  await home.add(page, { proxy: 'http://127.0.0.1:1' })
+  expect(await home.add(page, { replace: true, keyword: 'a' })).not.toContain('no longer')
+  expect(await home.list()).toContain('(with secrets)')
+})
+
+it('keeps the time zone of a cron job with a new schedule, and its schedule with a new severity', async () => {
+  const home = setUp()
+  await home.add('cron://backup', { schedule: '0 4 * * *', timezone: 'Asia/Tokyo' })
+  await home.add('cron://backup', { replace: true, schedule: '0 5 * * *' })
+  await home.add('cron://backup', { replace: true, severity: 'warning' })
+  expect(await home.list()).toMatch(/--schedule='0 5 \* \* \*' --timezone=Asia\/Tokyo .*--severity=warning/)
+})
+
+it('keeps the settings of a machine that gets a parent or a name', async () => {
+  const home = setUp()
+  await home.add('tcp://127.0.0.2:1', { name: 'router' })
+  await home.add('127.0.0.1:1', { name: 'db1', job: 'node', diskPercent: '97' })
+  await home.add('db1', { replace: true, behind: 'router' })
+  await home.add('db1', { replace: true, name: 'db2' })
+  expect(await home.list()).toMatch(/^db2:1 +node .*--behind=router --disk-percent=97$/m)
+})
+
 it('has several checks of one URL under different names, and removes them one by one', async () => {
   const home = setUp()
   await home.add(site, { keyword: 'cart' })

@@ -81,7 +81,7 @@ describe("a job's credentials", () => {
     ])
     expect(JSON.stringify(requests)).not.toContain('of-job')
     await expect(home.add(`${url}/b`)).rejects.toThrow('--job-credentials')
-    await expect(home.add(`${url}/a`, { replace: true })).rejects.toThrow('--job-credentials')
+    await expect(home.add(`${url}/a`, { replace: true, user: 'none' })).rejects.toThrow('--job-credentials')
   })
 
   it('follow no redirect to another host', async () => {
@@ -117,7 +117,7 @@ describe('the login of a check', () => {
 
     await home.add(closedPage, { ...home.login, replace: true, name: 'renamed' })
     expect(home.files('.secret').map(home.read)).toEqual([expect.stringContaining('second-key')])
-    await home.add(closedPage, { replace: true, name: 'renamed' })
+    expect(await home.add('renamed', { replace: true, user: 'none' })).toContain('headers: x-api-key, authorization')
     expect(home.files('.secret')).toEqual([])
 
     await home.add(closedPage, { ...home.login, replace: true, name: 'renamed' })
