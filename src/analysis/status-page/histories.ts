@@ -21,8 +21,15 @@ const waitMsMax = 3_000
 
 const groupKey = (group: Group, timezone: string): string => JSON.stringify([timezone, group.map(keyOf)])
 
-const isIn = (group: Group, { labels }: TargetAvailability): boolean =>
-  group.some((name) => isAbout(name, labelsFromObject(labels)))
+/** A report joins the history of a target whose labels have changed. So a removed one beside it was a namesake. */
+function targetsOf(group: Group, targets: readonly TargetAvailability[]): TargetAvailability[] {
+  const ofChecks = group.flatMap((name) => {
+    const named = targets.filter(({ labels }) => isAbout(name, labelsFromObject(labels)))
+    const present = named.filter(({ isRemoved }) => !isRemoved)
+    return present.length > 0 ? present : named
+  })
+  return [...new Set(ofChecks)]
+}
 
 export class Histories {
   /** Why the last report has failed; null if it has not. */
@@ -73,14 +80,16 @@ export class Histories {
 
     const byName = await request(groups.map((group) => group.map(({ instance }) => instance)))
     const { targets } = byName.report
-    const hasStranger = (group: Group): boolean =>
-      targets.some(
-        (target) => !isIn(group, target) && group.some(({ instance }) => target.selectedBy.includes(instance)),
+    const hasStranger = (group: Group): boolean => {
+      const own = targetsOf(group, targets)
+      return targets.some(
+        (target) => !own.includes(target) && group.some(({ instance }) => target.selectedBy.includes(instance)),
       )
+    }
     if (!groups.some(hasStranger)) return byName
 
     // A name may select more than the check, such as all exporters of a machine. An id does not
-    return request(groups.map((group) => targets.filter((target) => isIn(group, target)).map(({ id }) => id)))
+    return request(groups.map((group) => targetsOf(group, targets).map(({ id }) => id)))
   }
 
   async #read(groups: readonly Group[], timezone: string): Promise<void> {
@@ -88,7 +97,7 @@ export class Histories {
       const { report, groups: figures } = await this.#report(groups, timezone)
       const historyOf = (group: Group, index: number): PublicHistory => {
         const { total, days } = figures[index]!
-        const targets = report.targets.filter((target) => isIn(group, target))
+        const targets = targetsOf(group, report.targets)
         const dataStarts = targets.flatMap(({ dataStartMs }) => dataStartMs ?? [])
         return {
           startMs: report.period.startMs,

@@ -46,7 +46,7 @@ export type Choices = Readonly<{ settings: PageSettings; services: Services; not
 /** `live` is null if the target is gone. */
 type Check = Readonly<{ name: CheckName; live: LiveTarget | null }>
 type LiveTarget = KnownTarget &
-  Readonly<{ name: CheckName; kind: ReportedKind; alertNames?: readonly string[] | undefined }>
+  Readonly<{ name: CheckName; chosenKey: string; kind: ReportedKind; alertNames?: readonly string[] | undefined }>
 type CheckedService = Readonly<{ id: string; name: string; checks: readonly Check[] }>
 
 const readMsMax = 10_000
@@ -63,6 +63,7 @@ export class Observer {
   readonly #histories: Histories
   readonly #clock: Clock
   readonly #observedSinceMs: number
+  /** By `chosenKey`, which stays the same when a target gets another name or team. */
   #downKeys: ReadonlySet<string> = new Set()
   /** By key, the outage alerts of the exporters that have a signal. Maintenance of any of them covers the exporter. */
   readonly #alertNames = new Map<string, readonly string[]>()
@@ -131,7 +132,16 @@ export class Observer {
     if (target === undefined) return { name: check, live: null }
     const name = presentNameOf(check, this.#sources.targets())
     const alertNames = this.#alertNames.get(keyOf(name))
-    return { name, live: { ...target, name, kind: this.#sources.kindOf(target), alertNames } }
+    return {
+      name,
+      live: {
+        ...target,
+        name,
+        chosenKey: `${keyOf(check)} ${check.chosenMs}`,
+        kind: this.#sources.kindOf(target),
+        alertNames,
+      },
+    }
   }
 
   async #tryToRead(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
@@ -161,9 +171,11 @@ export class Observer {
       const key = keyOf(target.name)
       const own = seriesByInstance.get(target.name.instance)?.filter(({ labels }) => isAbout(target.name, labels))
       const byMetric = Map.groupBy(own ?? [], ({ labels }) => metricName(labels))
+      const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
-        const alert = alertOf(target.name, alertNames)
-        const past = { wasDown: this.#downKeys.has(key), observedSinceMs: this.#observedSinceMs }
+        // An alert with other labels continues an outage after a change of them. Otherwise it is a removed namesake's
+        const alert = alertOf(target.name, alertNames, wasDown ? undefined : target.labels)
+        const past = { wasDown, observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series: byMetric.get(metric) ?? [], ...past }, nowMs)
       }
 
@@ -178,7 +190,8 @@ export class Observer {
       if (signalAlerts.length > 0) this.#alertNames.set(key, [...outageAlertNames[kind], ...signalAlerts])
       statuses.set(key, status.state === 'down' ? status : (ofProgram ?? status))
     }
-    this.#downKeys = new Set([...statuses].filter(([, { state }]) => state === 'down').map(([key]) => key))
+    const down = targets.filter(({ name }) => statuses.get(keyOf(name))?.state === 'down')
+    this.#downKeys = new Set(down.map(({ chosenKey }) => chosenKey))
     return statuses
   }
 }

@@ -16,11 +16,18 @@ export type Destinations = Readonly<{ listen: string; directory: string; bucket:
 
 export type SettingsRecord = Versioned & StatusPageSettings & Destinations & Readonly<{ feedId: string }>
 
-/**
- * `hasNamesakes` if another team has a target with this `job` and `instance`. Only then does the team tell targets
- * apart, so that any other target can change its team.
- */
-export type CheckName = Readonly<{ job: string; instance: string; team: string; hasNamesakes: boolean }>
+export type CheckName = Readonly<{
+  job: string
+  instance: string
+  team: string
+  /** A hash, because an address may contain a secret. */
+  addressHash: string
+  /**
+   * The labels in which the target differs from its namesakes: those with its `job` and `instance`, and another team or
+   * address. Only these labels tell targets apart, so that any other can change. A value is '' for a missing label.
+   */
+  distinctions: readonly Readonly<{ name: string; value: string }>[]
+}>
 
 /** The labels that a target had at `chosenMs`. It may have been renamed since, and another may have them now. */
 export type ChosenCheck = CheckName & Readonly<{ chosenMs: number }>
@@ -63,12 +70,20 @@ const settingsShape = object({
   directory: text,
   bucket: flag,
 })
+const checkShape = object({
+  job: text,
+  instance: text,
+  team: text,
+  addressHash: text,
+  distinctions: list(object({ name: text, value: text })),
+  chosenMs: count,
+})
 const serviceShape = object({
   ...versioned,
   id: textOf(isServiceId, 'the id of a service'),
   name: text,
   addedMs: count,
-  checks: list(object({ job: text, instance: text, team: text, hasNamesakes: flag, chosenMs: count })),
+  checks: list(checkShape),
 })
 const updateShape = object({ ...versioned, noteId: text, atMs: count, text, services: list(text), endsNote: flag })
 const kindShape = textOf((kind) => destinationKinds.some((known) => known === kind), 'a kind of destination')

@@ -6,10 +6,11 @@ import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
-import { labelValue } from '../../core/model/labels.ts'
+import { labelPairs, labelValue, type Labels } from '../../core/model/labels.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
+import { teamOf } from '../availability/targets.ts'
 import { isAbout } from './chosen-checks.ts'
 import type { CheckName } from './records.ts'
 
@@ -43,14 +44,21 @@ const resultLifetimeMs = ({ intervalMs, timeoutMs }: CheckFacts['target']): numb
 /** How far back `checkStatus` needs samples. */
 export const resultsRangeMs = (target: CheckFacts['target']): number => unreportedMsMax + 2 * resultLifetimeMs(target)
 
+/** An alert may lack a label of its target, and has a severity of its own. */
+const contradict = (alertLabels: Labels, targetLabels: Labels): boolean =>
+  (teamOf(targetLabels) === '' && teamOf(alertLabels) !== '') ||
+  labelPairs(targetLabels).some(
+    ([name, value]) => name !== 'severity' && ![value, ''].includes(labelValue(alertLabels, name)),
+  )
+
 /**
  * Returns a function that gives the state of the alert for a target's outage. Of the built-in alerts, it considers
- * those with the given names.
+ * those with the given names, and with `targetLabels` only those that began on a target with these labels.
  */
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
   signals: readonly ExporterSignal[],
-): (name: CheckName, alertNames: readonly string[]) => AlertState | undefined {
+): (name: CheckName, alertNames: readonly string[], targetLabels?: Labels) => AlertState | undefined {
   const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
   const trustedGroups = groups.filter(({ pausedUntilMs, owner = [] }) => !pausedUntilMs && owner.length === 0)
@@ -62,10 +70,12 @@ export function outageAlerts(
     .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert, labels: alert.presentLabels ?? alert.labels })))
   const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
 
-  return (name, alertNames) => {
+  return (name, alertNames, targetLabels) => {
     // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
+    const counts = (ruleName: string, labels: Labels): boolean =>
+      alertNames.includes(ruleName) && (targetLabels === undefined || !contradict(labels, targetLabels))
     const own = (byInstance.get(name.instance) ?? []).filter(
-      ({ rule, labels }) => isAbout(name, labels) && (!builtInNames.has(rule.name) || alertNames.includes(rule.name)),
+      ({ rule, labels }) => isAbout(name, labels) && (!builtInNames.has(rule.name) || counts(rule.name, labels)),
     )
     if (own.some(({ alert }) => alert.state === 'firing')) return 'firing'
     // The alert of a rule that fails would stay pending for ever

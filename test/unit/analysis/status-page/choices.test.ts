@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
-import { findCheck, targetOf } from '../../../../src/analysis/status-page/chosen-checks.ts'
+import { findCheck, isAbout, targetOf } from '../../../../src/analysis/status-page/chosen-checks.ts'
 import { readListenAddress } from '../../../../src/analysis/status-page/input.ts'
 import { Notes } from '../../../../src/analysis/status-page/notes.ts'
 import { isInUse, openStatusPageRecords } from '../../../../src/analysis/status-page/records.ts'
 import { Services } from '../../../../src/analysis/status-page/services.ts'
 import { PageSettings } from '../../../../src/analysis/status-page/settings.ts'
+import { sha256Hex } from '../../../../src/core/base/digests.ts'
 import { silentLogger } from '../../../../src/core/base/logger.ts'
 import { labelsFromObject } from '../../../../src/core/model/labels.ts'
 import { randomId } from '../../../../src/core/ports/random.ts'
@@ -12,10 +13,17 @@ import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../../src/core/ports/simulated/random.ts'
 
-function targetNamed(instance: string, { job = 'checks', team = '', address = instance, formerNames = {} } = {}) {
+function targetNamed(
+  instance: string,
+  { job = 'checks', team = '', env = '', address = instance, formerNames = {} } = {},
+) {
   const former = Object.entries(formerNames).map(([name, untilMs]) => ({ job, instance: name, machine: '', untilMs }))
   const allLabels = labelsFromObject({ __address__: address, __promhive_former_names__: JSON.stringify(former) })
-  return { labels: labelsFromObject({ job, instance, ...(team && { team }) }), allLabels, url: address }
+  return {
+    labels: labelsFromObject({ job, instance, ...(team && { team }), ...(env && { env }) }),
+    allLabels,
+    url: address,
+  }
 }
 
 const lookupOf = (...targets) => ({
@@ -41,7 +49,13 @@ function newNode(seed = 1) {
   }
 }
 
-const check = (instance: string) => ({ job: 'checks', instance, team: '', hasNamesakes: false })
+const check = (instance: string, address = instance) => ({
+  job: 'checks',
+  instance,
+  team: '',
+  addressHash: sha256Hex(address),
+  distinctions: [],
+})
 const anyJob = { job: '' }
 
 it('a check follows its renames, and not the target that has taken its old name', () => {
@@ -56,7 +70,7 @@ it('a check follows its renames, and not the target that has taken its old name'
 it('finds a target by name or address, and says what is meant otherwise', () => {
   const site = targetNamed('shop', { address: 'https://shop.example.org' })
   const targets = lookupOf(site, targetNamed('https://a.org'), targetNamed('db'), targetNamed('db', { job: 'mysql' }))
-  expect(findCheck('https://shop.example.org/', anyJob, targets)).toEqual(check('shop'))
+  expect(findCheck('https://shop.example.org/', anyJob, targets)).toEqual(check('shop', 'https://shop.example.org'))
   expect(findCheck('db', { job: 'mysql' }, targets)).toEqual({ ...check('db'), job: 'mysql' })
   expect(() => findCheck('db', anyJob, targets)).toThrow('db of the job checks, db of the job mysql')
   expect(() => findCheck('a.org', anyJob, targets)).toThrow('Did you mean https://a.org?')
@@ -66,7 +80,9 @@ it('tells apart the targets that two teams have under one name', () => {
   const [red, blue, none] = ['red', 'blue', ''].map((team) => targetNamed('a', { team, address: `${team}:80` }))
   const all = lookupOf(red, blue, none)
   expect(() => findCheck('a', anyJob, all)).toThrow('a of the job checks and the team "blue"')
-  expect(() => findCheck('a', { job: '', team: 'green' }, all)).toThrow('no target "a" of the team "green"')
+  expect(() => findCheck('a', { job: '', team: 'green' }, all)).toThrow(
+    'no target "a" of the team "green". Teams that have it: "red", "blue", "".',
+  )
   expect(findCheck('a', { job: '', team: '' }, all).team).toBe('')
 
   const chosen = { ...findCheck('blue:80', anyJob, all), chosenMs: 100 }
@@ -83,6 +99,28 @@ it('a check without namesakes follows a change of its team, and not a later name
   expect(targetOf(chosen, lookupOf(green))).toBe(green)
   expect(targetOf(chosen, lookupOf(red, blue))).toBe(blue)
   expect(targetOf(chosen, lookupOf(red, green))).toBeUndefined()
+})
+
+it('a removed check is not replaced by the later namesake of another team', () => {
+  const [red, blue] = ['red', 'blue'].map((team) => targetNamed('a', { team, address: `${team}:80` }))
+  const chosen = { ...findCheck('a', anyJob, lookupOf(blue)), chosenMs: 100 }
+  const moved = targetNamed('a', { team: 'blue', address: 'new:80' })
+  expect(targetOf(chosen, lookupOf(red, moved))).toBe(moved)
+  expect(targetOf(chosen, lookupOf(red))).toBeUndefined()
+  expect(targetOf(chosen, lookupOf(targetNamed('b', { team: 'red', formerNames: { a: 200 } })))).toBeUndefined()
+})
+
+it('tells apart targets that differ in another label, unless they have one address', () => {
+  const [stage, prod] = ['stage', 'prod'].map((env) => targetNamed('a', { env, address: `${env}:80` }))
+  const both = lookupOf(stage, prod)
+  expect(() => findCheck('a', anyJob, both)).toThrow('a of the job checks and the env "prod"')
+  const chosen = { ...findCheck('prod:80', anyJob, both), chosenMs: 100 }
+  expect([stage, prod].map(({ labels }) => isAbout(chosen, labels))).toEqual([false, true])
+  expect(targetOf(chosen, both)).toBe(prod)
+  expect(targetOf(chosen, lookupOf(stage))).toBeUndefined()
+
+  const places = ['east', 'west'].map((env) => targetNamed('a', { env }))
+  expect(findCheck('a', anyJob, lookupOf(...places))).toEqual(check('a'))
 })
 
 it('a service collects checks, keeps its id, and goes with its last check', () => {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { nameOf } from '../../../../src/analysis/status-page/chosen-checks.ts'
 import { Histories } from '../../../../src/analysis/status-page/histories.ts'
 import { Observer } from '../../../../src/analysis/status-page/observer.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
@@ -6,7 +7,14 @@ import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
 
 const nowMs = 1e12
 const labels = ['instance', 'db', 'job', 'postgres']
-const target = { labels, allLabels: labels, url: 'http://db:9187/metrics', intervalMs: 60_000, timeoutMs: 10_000 }
+const target = {
+  labels,
+  allLabels: labels,
+  allLabels: labels,
+  url: 'http://db:9187/metrics',
+  intervalMs: 60_000,
+  timeoutMs: 10_000,
+}
 
 /** A digit for each minute up to now. */
 const seriesOf = (metric: string, minutes: string) => ({
@@ -32,7 +40,11 @@ it.each([
   }
   const choices = {
     settings: { current: {} },
-    services: { list: () => [{ id: 'db', name: 'Database', checks: [{ job: 'postgres', instance: 'db', team: '' }] }] },
+    services: {
+      list: () => [
+        { id: 'db', name: 'Database', checks: [{ job: 'postgres', instance: 'db', team: '', distinctions: [] }] },
+      ],
+    },
     notes: { list: () => [] },
   }
   const observer = new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs))
@@ -53,7 +65,11 @@ it('shows neither the outage nor the history of another team whose target has th
       teams.map((team) => ({ ...seriesOf('up', results[team]), labels: ['__name__', 'up', ...labelsOf(team)] })),
   }
   const name = { job: 'postgres', instance: 'db' }
-  const services = teams.map((team) => ({ id: team, name: team, checks: [{ ...name, team, hasNamesakes: true }] }))
+  const services = teams.map((team) => ({
+    id: team,
+    name: team,
+    checks: [{ ...name, team, distinctions: [{ name: 'team', value: team }] }],
+  }))
   const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
   const reported = teams.map((team) => ({ id: team, name: 'db', labels: { ...name, team }, selectedBy: ['db'] }))
   const report = async ({ groups }) => ({
@@ -67,4 +83,53 @@ it('shows neither the outage nor the history of another team whose target has th
     { state: 'up', history: { total: { selected: ['red'] } } },
     { state: 'down', history: { total: { selected: ['blue'] } } },
   ])
+})
+
+/** Shows the target `db` of the team red. `world` has the series and the firing alerts by team, and can be changed. */
+function observerOfRed(world: { team: string; results: Record<string, string>; firing: string[] }) {
+  const labelsOf = (team: string) => [...labels, 'team', team]
+  const targets = () => ({ customized: () => [], all: () => [{ ...target, labels: labelsOf(world.team) }] })
+  const alerts = () => world.firing.map((team) => ({ labels: labelsOf(team), state: 'firing' }))
+  const sources = {
+    ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
+    targets,
+    ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'TargetDown', annotations: [], alerts: alerts() }] }],
+    samples: async () =>
+      Object.entries(world.results).map(([team, results]) => ({
+        ...seriesOf('up', results),
+        labels: ['__name__', 'up', ...labelsOf(team)],
+      })),
+  }
+  const services = [{ id: 'db', name: 'Database', checks: [nameOf(targets().all()[0], targets())] }]
+  const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
+  const reported = Object.keys(world.results).map((team) => ({
+    id: team,
+    labels: { job: 'postgres', instance: 'db', team },
+    isRemoved: team !== world.team,
+    selectedBy: ['db'],
+  }))
+  const report = async ({ groups }) => ({
+    report: { period: {}, targets: reported },
+    groups: groups.map((selected) => ({ total: { selected }, days: [] })),
+  })
+  const clock = simulatedClock(nowMs)
+  return new Observer(choices, sources, new Histories({ report }, clock), clock)
+}
+
+it('shows neither the alert nor the history of a namesake that came later and was removed', async () => {
+  const observer = observerOfRed({ team: 'red', results: { red: '1111111', blue: '000000' }, firing: ['blue'] })
+  expect((await observer.observe()).services).toMatchObject([
+    { state: 'up', history: { total: { selected: ['red'] } } },
+  ])
+})
+
+it('an outage goes on when its target gets another team', async () => {
+  const world = { team: 'red', results: { red: '1110000' }, firing: ['red'] }
+  const observer = observerOfRed(world)
+  const state = async () => (await observer.observe()).services[0].state
+  expect(await state()).toBe('down')
+  world.team = 'blue'
+  expect(await state()).toBe('down')
+  world.firing = []
+  expect(await state()).toBe('down')
 })

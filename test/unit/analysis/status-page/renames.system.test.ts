@@ -23,6 +23,6 @@ it('an outage follows a rename, and is not that of the target which takes the ol
 
   const groups = await world.run(world.server('a')!.roles.control.request(channels.ruleGroups, null))
   const alertOf = outageAlerts(groups.flat(), [])
-  const states = ['new', 'old'].map((instance) => alertOf({ job: 'node', instance }, ['TargetDown']))
+  const states = ['new', 'old'].map((instance) => alertOf({ job: 'node', instance, distinctions: [] }, ['TargetDown']))
   expect(states).toEqual(['firing', undefined])
 })

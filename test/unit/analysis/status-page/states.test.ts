@@ -56,8 +56,8 @@ it.each([
     [{ ...group, rules: [{ kind: 'alerting', name, annotations: [], alerts, ...rule }] }],
     [],
   )
-  expect(alertOf({ job: 'sites', instance: 'shop' }, outageAlertNames.probe)).toBe(expected)
-  expect(alertOf({ job: 'other', instance: 'shop' }, outageAlertNames.probe)).toBeUndefined()
+  expect(alertOf({ job: 'sites', instance: 'shop', distinctions: [] }, outageAlertNames.probe)).toBe(expected)
+  expect(alertOf({ job: 'other', instance: 'shop', distinctions: [] }, outageAlertNames.probe)).toBeUndefined()
 })
 
 it.each([
