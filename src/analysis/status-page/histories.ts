@@ -7,6 +7,7 @@ import { messageOf } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { labelsFromObject } from '../../core/model/labels.ts'
+import { teamLabel } from '../../core/model/targets/setting-labels.ts'
 import { within, type Clock } from '../../core/ports/clock.ts'
 import type { AvailabilityService, ReportResult } from '../availability/service.ts'
 import { isAbout, keyOf } from './chosen-checks.ts'
@@ -25,8 +26,11 @@ const groupKey = (group: Group, timezone: string): string => JSON.stringify([tim
 function targetsOf(group: Group, targets: readonly TargetAvailability[]): TargetAvailability[] {
   const ofChecks = group.flatMap((name) => {
     const named = targets.filter(({ labels }) => isAbout(name, labelsFromObject(labels)))
-    const present = named.filter(({ isRemoved }) => !isRemoved)
-    return present.length > 0 ? present : named
+    const ofTeam = named.filter(({ labels }) => (labels[teamLabel] ?? '') === name.team)
+    const present = ofTeam.filter(({ isRemoved }) => !isRemoved)
+    if (present.length > 0) return present
+    // A removed target that had several teams is reported without one
+    return ofTeam.length > 0 ? ofTeam : named.filter(({ isRemoved }) => isRemoved)
   })
   return [...new Set(ofChecks)]
 }

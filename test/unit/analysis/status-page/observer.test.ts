@@ -23,6 +23,15 @@ const seriesOf = (metric: string, minutes: string) => ({
   values: Float64Array.from(minutes, Number),
 })
 
+/** In place of figures, a history has the targets that were selected for it. */
+function historiesOf(reported, clock) {
+  const report = async ({ groups }) => ({
+    report: { period: {}, targets: reported },
+    groups: groups.map((selected) => ({ total: { selected }, days: [] })),
+  })
+  return new Histories({ report }, clock)
+}
+
 it.each([
   ['1111111', [], 'up'],
   ['1111110', ['pending'], 'up'],
@@ -72,13 +81,9 @@ it('shows neither the outage nor the history of another team whose target has th
   }))
   const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
   const reported = teams.map((team) => ({ id: team, name: 'db', labels: { ...name, team }, selectedBy: ['db'] }))
-  const report = async ({ groups }) => ({
-    report: { period: {}, targets: reported },
-    groups: groups.map((selected) => ({ total: { selected }, days: [] })),
-  })
 
   const clock = simulatedClock(nowMs)
-  const status = await new Observer(choices, sources, new Histories({ report }, clock), clock).observe()
+  const status = await new Observer(choices, sources, historiesOf(reported, clock), clock).observe()
   expect(status.services).toMatchObject([
     { state: 'up', history: { total: { selected: ['red'] } } },
     { state: 'down', history: { total: { selected: ['blue'] } } },
@@ -108,12 +113,8 @@ function observerOfRed(world: { team: string; results: Record<string, string>; f
     isRemoved: team !== world.team,
     selectedBy: ['db'],
   }))
-  const report = async ({ groups }) => ({
-    report: { period: {}, targets: reported },
-    groups: groups.map((selected) => ({ total: { selected }, days: [] })),
-  })
   const clock = simulatedClock(nowMs)
-  return new Observer(choices, sources, new Histories({ report }, clock), clock)
+  return new Observer(choices, sources, historiesOf(reported, clock), clock)
 }
 
 it('shows neither the alert nor the history of a namesake that came later and was removed', async () => {
@@ -132,4 +133,14 @@ it('an outage goes on when its target gets another team', async () => {
   expect(await state()).toBe('down')
   world.firing = []
   expect(await state()).toBe('down')
+})
+
+it('a removed check keeps its own history beside a later namesake', async () => {
+  const reported = [
+    { id: 'red', labels: { job: 'postgres', instance: 'db', team: 'red' }, isRemoved: true, selectedBy: ['db'] },
+    { id: 'blue', labels: { job: 'postgres', instance: 'db', team: 'blue' }, isRemoved: false, selectedBy: ['db'] },
+  ]
+  const check = { job: 'postgres', instance: 'db', team: 'red', distinctions: [] }
+  const histories = historiesOf(reported, simulatedClock(nowMs))
+  expect(await histories.of([[check]], 'UTC', new Set())).toMatchObject([{ total: { selected: ['red'] } }])
 })
