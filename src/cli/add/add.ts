@@ -32,7 +32,10 @@ import { readLogin, type LoginFlags } from './login.ts'
 import { adviceOnProxy, withProxy, type ProxyFlags } from './proxy.ts'
 import { lostFlags } from './target-flags.ts'
 
-export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'headers' | 'keepsLoginOf'> &
+export type AddFlags = Omit<
+  TargetRequest,
+  'target' | 'everyMs' | 'graceMs' | 'headers' | 'chooseProxy' | 'keepsLoginOf'
+> &
   LoginFlags &
   ProxyFlags &
   Readonly<{
@@ -47,11 +50,7 @@ export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'h
   }>
 
 export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<void> {
-  const { directory, force, replace, every, grace, user, passwordFile, headersFile, ...options } = withProxy(
-    target,
-    flags,
-    io,
-  )
+  const { directory, force, replace, every, grace, user, passwordFile, headersFile, ...options } = withProxy(flags, io)
   const installation = findInstallation(directory, io, 'config.file')
   const context = targetContext(installation, io, 'write')
   ignoreAlso(installation.directory, [passwordFile, headersFile, flags['proxy.passwordFile']])

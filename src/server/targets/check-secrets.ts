@@ -44,7 +44,8 @@ export async function separateSecrets(
   const oldSecrets = old === undefined ? null : files.secretsOf(old)
   // A login and a proxy are only meant for their site
   const kept = oldSecrets !== null && new URL(oldSecrets.url).origin === new URL(url).origin ? oldSecrets : null
-  const { headers = kept?.headers ?? {}, proxyUrl = kept?.proxyUrl ?? null } = request
+  const { headers = kept?.headers ?? {}, chooseProxy = () => kept?.proxyUrl ?? null } = request
+  const proxyUrl = chooseProxy(url)
   const lostHeaders = Object.keys(oldSecrets?.headers ?? {}).filter((name) => !Object.hasOwn(headers, name))
   if (lostHeaders.length > 0) warnings.push(`The check no longer sends its login or headers: ${lostHeaders.join(', ')}`)
   if (oldSecrets?.proxyUrl !== undefined && proxyUrl === null) warnings.push('The check no longer uses its proxy.')

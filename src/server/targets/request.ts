@@ -41,9 +41,9 @@ type TargetDescription = Readonly<{
   insecure?: boolean
   /** The login or the headers of a site's check, by their names in lower case. */
   headers?: Readonly<Record<string, string>>
-  /** The proxy of a site's check, in place of its job's. It may have a password. Null removes a kept one. */
-  proxyUrl?: string | null
-  /** The id of a check whose `headers` and `proxyUrl` apply if none are given. */
+  /** Returns the proxy for a site's URL, in place of its job's. It may have a password. Null removes a kept one. */
+  chooseProxy?: (url: string) => string | null
+  /** The id of a check whose headers and proxy apply if none are given. */
   keepsLoginOf?: string
   /** Lets a new host get the credentials of the job. */
   jobCredentials?: boolean
@@ -95,6 +95,8 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
   const settings = parseSettings(request, argument.kind)
   if (request.headers !== undefined && argument.kind !== 'site')
     throw refusal(`cannot add ${address}: only the check of a web site can have a login or headers of its own`)
+  if (request.chooseProxy !== undefined && argument.kind !== 'site')
+    throw refusal('cannot use --proxy: only the check of a web site can have one')
 
   // The rules that `promhive init` writes tell sites from other targets by the job label
   if (job !== undefined && (argument.kind === 'site' || job === sitesJob))

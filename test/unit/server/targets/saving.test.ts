@@ -1,5 +1,5 @@
 // Adding, replacing, listing and removing checks.
-import { chmodSync, globSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { SharedTargets } from '../../../../src/config/node/shared-targets.ts'
@@ -151,6 +151,18 @@ it('keeps the proxy of a check that gets a keyword', async () => {
   await home.add(page, { proxy: 'http://127.0.0.1:1' })
   expect(await home.add(page, { replace: true, keyword: 'a' })).not.toContain('no longer')
   expect(await home.list()).toContain('(with secrets)')
+})
+
+it.each([
+  ['shop', 'http://shop.invalid/a'],
+  ['http://shop.invalid/metrics', 'http://shop.invalid/metrics'],
+])('gives a proxy to the check %s, and takes it away', async (target, page) => {
+  const home = setUp()
+  await home.add(page, { name: 'shop', keyword: 'a', proxy: 'http://127.0.0.1:1' })
+  await home.add(target, { replace: true, proxy: 'http://127.0.0.1:2' })
+  const secrets = globSync(home.at('targets/checks/*.secret')).map((file) => readFileSync(file, 'utf8'))
+  expect(secrets).toEqual([expect.stringContaining('http://127.0.0.1:2/')])
+  expect(await home.add(target, { replace: true, proxy: 'none' })).toContain('no longer uses its proxy')
 })
 
 it('keeps the time zone of a cron job with a new schedule, and its schedule with a new severity', async () => {
