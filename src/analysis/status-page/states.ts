@@ -2,11 +2,11 @@
 //
 // A check is down while the alert for its outage fires. Rules know nothing of silences and acknowledgements, so these
 // make no difference. If no rule reports a check that keeps failing, the samples alone make it down.
-import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
 import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
-import { labelPairs, labelValue, type Labels } from '../../core/model/labels.ts'
+import { labelPairs, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
@@ -44,12 +44,14 @@ const resultLifetimeMs = ({ intervalMs, timeoutMs }: CheckFacts['target']): numb
 /** How far back `checkStatus` needs samples. */
 export const resultsRangeMs = (target: CheckFacts['target']): number => unreportedMsMax + 2 * resultLifetimeMs(target)
 
-/** An alert may lack a label of its target, and has a severity of its own. */
-const contradict = (alertLabels: Labels, targetLabels: Labels): boolean =>
-  (teamOf(targetLabels) === '' && teamOf(alertLabels) !== '') ||
-  labelPairs(targetLabels).some(
-    ([name, value]) => name !== 'severity' && ![value, ''].includes(labelValue(alertLabels, name)),
+/** An alert may lack a label of its target, and has a severity of its own and the labels that its rule sets. */
+function contradict(alertLabels: Labels, ruleLabels: Labels, targetLabels: Labels): boolean {
+  const inherited = withoutLabels(alertLabels, new Set(['severity', ...labelPairs(ruleLabels).map(([name]) => name)]))
+  return (
+    (teamOf(targetLabels) === '' && teamOf(inherited) !== '') ||
+    labelPairs(targetLabels).some(([name, value]) => ![value, ''].includes(labelValue(inherited, name)))
   )
+}
 
 /**
  * Returns a function that gives the state of the alert for a target's outage. Of the built-in alerts, it considers
@@ -72,10 +74,10 @@ export function outageAlerts(
 
   return (name, alertNames, targetLabels) => {
     // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
-    const counts = (ruleName: string, labels: Labels): boolean =>
-      alertNames.includes(ruleName) && (targetLabels === undefined || !contradict(labels, targetLabels))
+    const counts = (rule: RuleStatus, labels: Labels): boolean =>
+      alertNames.includes(rule.name) && (targetLabels === undefined || !contradict(labels, rule.labels, targetLabels))
     const own = (byInstance.get(name.instance) ?? []).filter(
-      ({ rule, labels }) => isAbout(name, labels) && (!builtInNames.has(rule.name) || counts(rule.name, labels)),
+      ({ rule, labels }) => isAbout(name, labels) && (!builtInNames.has(rule.name) || counts(rule, labels)),
     )
     if (own.some(({ alert }) => alert.state === 'firing')) return 'firing'
     // The alert of a rule that fails would stay pending for ever

@@ -10,7 +10,6 @@ const labels = ['instance', 'db', 'job', 'postgres']
 const target = {
   labels,
   allLabels: labels,
-  allLabels: labels,
   url: 'http://db:9187/metrics',
   intervalMs: 60_000,
   timeoutMs: 10_000,
@@ -44,7 +43,9 @@ it.each([
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => ({ customized: () => [], all: () => [target] }),
-    ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'PostgresDown', annotations: [], alerts }] }],
+    ruleGroups: async () => [
+      { rules: [{ kind: 'alerting', name: 'PostgresDown', labels: [], annotations: [], alerts }] },
+    ],
     samples: async ([names]) => stored.filter((series) => new RegExp(`^(${names.value})$`).test(series.labels[1])),
   }
   const choices = {
@@ -69,7 +70,9 @@ it('shows neither the outage nor the history of another team whose target has th
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => ({ customized: () => [], all: () => targets }),
-    ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'TargetDown', annotations: [], alerts }] }],
+    ruleGroups: async () => [
+      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: [], annotations: [], alerts }] },
+    ],
     samples: async () =>
       teams.map((team) => ({ ...seriesOf('up', results[team]), labels: ['__name__', 'up', ...labelsOf(team)] })),
   }
@@ -98,7 +101,9 @@ function observerOfRed(world: { team: string; results: Record<string, string>; f
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets,
-    ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'TargetDown', annotations: [], alerts: alerts() }] }],
+    ruleGroups: async () => [
+      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: [], annotations: [], alerts: alerts() }] },
+    ],
     samples: async () =>
       Object.entries(world.results).map(([team, results]) => ({
         ...seriesOf('up', results),

@@ -61,6 +61,23 @@ it.each([
 })
 
 it.each([
+  [[], ['team', 'ops'], 'firing'],
+  [['team', 'shop'], ['team', 'ops'], 'firing'],
+  [['team', 'shop'], ['team', '{{ $labels.owner }}'], 'firing'],
+  [[], [], undefined],
+  [['team', 'shop'], ['severity', 'critical'], undefined],
+])('for a target with %j, an alert of the team ops from a rule with %j is %s', (ofTarget, labels, expected) => {
+  const name = ['instance', 'db', 'job', 'node']
+  const alerts = [{ labels: [...name, 'team', 'ops'], state: 'firing' }]
+  const alertOf = outageAlerts(
+    [{ rules: [{ kind: 'alerting', name: 'TargetDown', labels, annotations: [], alerts }] }],
+    [],
+  )
+  const check = { job: 'node', instance: 'db', distinctions: [] }
+  expect(alertOf(check, ['TargetDown'], [...name, ...ofTarget])).toBe(expected)
+})
+
+it.each([
   ['up up', 'up'],
   ['up unknown', 'unknown'],
   ['down unknown', 'partial'],
