@@ -115,7 +115,7 @@ describe.skipIf(missing !== '')(`the manual ${missing}`, { timeout: 120_000 }, (
     await eventually(() => page.getByRole('searchbox').inputValue()).toBe('drafting alert')
 
     await page.getByRole('button', { name: 'Contents' }).click()
-    await page.getByRole('navigation', { name: 'Manual' }).getByRole('link', { name: 'Upgrades', exact: true }).click()
+    await page.getByRole('group', { name: 'Operate' }).getByRole('link', { name: 'Upgrades' }).click()
     await eventually(() => page.title()).toMatch(/^Upgrades – Manual/)
     await expectAccessible(page)
 
