@@ -25,7 +25,15 @@ import { currentMs, type PublicMaintenance, type PublicStatus } from './public-s
 import type { CheckName, ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
 import type { PageSettings } from './settings.ts'
-import { checkStatus, outageAlerts, resultsRangeMs, serviceState, type CheckStatus, type Results } from './states.ts'
+import {
+  checkStatus,
+  contradict,
+  outageAlerts,
+  resultsRangeMs,
+  serviceState,
+  type CheckStatus,
+  type Results,
+} from './states.ts'
 
 export type Sources = Readonly<{
   targets: () => TargetLookup
@@ -173,10 +181,12 @@ export class Observer {
       const byMetric = Map.groupBy(own ?? [], ({ labels }) => metricName(labels))
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
+        const series = byMetric.get(metric) ?? []
+        const isFailing = series.some(({ labels, values }) => values.at(-1) === 0 && !contradict(labels, target.labels))
         // An alert with other labels continues an outage after a change of them. Otherwise it is a removed namesake's
-        const alert = alertOf(target.name, alertNames, wasDown ? undefined : target.labels)
+        const alert = alertOf(target.name, alertNames, wasDown ? undefined : target.labels, isFailing)
         const past = { wasDown, observedSinceMs: this.#observedSinceMs }
-        return checkStatus({ target, alert, series: byMetric.get(metric) ?? [], ...past }, nowMs)
+        return checkStatus({ target, alert, series, ...past }, nowMs)
       }
 
       // A scrape that returns the result of a probe succeeds even if the probe fails

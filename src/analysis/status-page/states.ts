@@ -2,7 +2,7 @@
 //
 // A check is down while the alert for its outage fires. Rules know nothing of silences and acknowledgements, so these
 // make no difference. If no rule reports a check that keeps failing, the samples alone make it down.
-import type { RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
@@ -11,7 +11,6 @@ import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
 import { teamOf } from '../availability/targets.ts'
-import { isAbout } from './chosen-checks.ts'
 import type { CheckName } from './records.ts'
 
 export type CheckState = 'up' | 'down' | 'unknown'
@@ -44,23 +43,28 @@ const resultLifetimeMs = ({ intervalMs, timeoutMs }: CheckFacts['target']): numb
 /** How far back `checkStatus` needs samples. */
 export const resultsRangeMs = (target: CheckFacts['target']): number => unreportedMsMax + 2 * resultLifetimeMs(target)
 
-/** An alert may lack a label of its target, and has a severity of its own and the labels that its rule sets. */
-function contradict(alertLabels: Labels, ruleLabels: Labels, targetLabels: Labels): boolean {
-  const inherited = withoutLabels(alertLabels, new Set(['severity', ...labelPairs(ruleLabels).map(([name]) => name)]))
-  return (
-    (teamOf(targetLabels) === '' && teamOf(inherited) !== '') ||
-    labelPairs(targetLabels).some(([name, value]) => ![value, ''].includes(labelValue(inherited, name)))
+/** An alert or a series may lack a label of its target. An alert has a severity of its own. */
+export const contradict = (labels: Labels, targetLabels: Labels): boolean =>
+  (teamOf(targetLabels) === '' && teamOf(labels) !== '') ||
+  labelPairs(targetLabels).some(
+    ([name, value]) => name !== 'severity' && ![value, ''].includes(labelValue(labels, name)),
   )
-}
 
 /**
  * Returns a function that gives the state of the alert for a target's outage. Of the built-in alerts, it considers
  * those with the given names, and with `targetLabels` only those that began on a target with these labels.
+ *
+ * A rule may set or drop the labels that tell namesakes apart. Its alert then counts only for a check that `isFailing`.
  */
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
   signals: readonly ExporterSignal[],
-): (name: CheckName, alertNames: readonly string[], targetLabels?: Labels) => AlertState | undefined {
+): (
+  name: CheckName,
+  alertNames: readonly string[],
+  targetLabels?: Labels,
+  isFailing?: boolean,
+) => AlertState | undefined {
   const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
   const trustedGroups = groups.filter(({ pausedUntilMs, owner = [] }) => !pausedUntilMs && owner.length === 0)
@@ -72,13 +76,20 @@ export function outageAlerts(
     .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert, labels: alert.presentLabels ?? alert.labels })))
   const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
 
-  return (name, alertNames, targetLabels) => {
-    // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
-    const counts = (rule: RuleStatus, labels: Labels): boolean =>
-      alertNames.includes(rule.name) && (targetLabels === undefined || !contradict(labels, rule.labels, targetLabels))
-    const own = (byInstance.get(name.instance) ?? []).filter(
-      ({ rule, labels }) => isAbout(name, labels) && (!builtInNames.has(rule.name) || counts(rule, labels)),
-    )
+  return (name, alertNames, targetLabels, isFailing = false) => {
+    const own = (byInstance.get(name.instance) ?? []).filter(({ rule, labels }) => {
+      const inherited = withoutLabels(labels, new Set(labelPairs(rule.labels).map(([label]) => label)))
+      const isOfCheck = name.distinctions.every(({ name: label, value }) => {
+        if (labelValue(inherited, label) !== '') return labelValue(inherited, label) === value
+        // The alert of the namesake that lacks the label continues its outage between failures
+        return isFailing || (targetLabels === undefined && value === '' && labelValue(labels, label) === '')
+      })
+      if (labelValue(labels, 'job') !== name.job || !isOfCheck) return false
+      if (!builtInNames.has(rule.name)) return true
+      // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
+      if (!alertNames.includes(rule.name)) return false
+      return targetLabels === undefined || !contradict(isFailing ? inherited : labels, targetLabels)
+    })
     if (own.some(({ alert }) => alert.state === 'firing')) return 'firing'
     // The alert of a rule that fails would stay pending for ever
     return own.some(({ rule, alert }) => alert.state === 'pending' && rule.health !== 'err') ? 'pending' : undefined

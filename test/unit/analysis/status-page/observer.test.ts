@@ -93,8 +93,39 @@ it('shows neither the outage nor the history of another team whose target has th
   ])
 })
 
+it.each([
+  ['sets the team of the healthy one', 'ops', ['team', 'ops']],
+  ['sets a third team', 'red', ['team', 'ops']],
+  ['drops the team', '', []],
+])('of two namesakes, only the failing one is down if the rule %s', async (_, healthyTeam, ofRule) => {
+  const results = { [healthyTeam]: '1111111', blue: '1111100' }
+  const labelsOf = (team: string) => (team === '' ? labels : [...labels, 'team', team])
+  const all = Object.keys(results).map((team) => ({ ...target, labels: labelsOf(team) }))
+  const targets = { customized: () => [], all: () => all }
+  const alerts = [{ labels: [...labels, ...ofRule], state: 'firing' }]
+  const sources = {
+    ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
+    targets: () => targets,
+    ruleGroups: async () => [
+      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: ofRule, annotations: [], alerts }] },
+    ],
+    samples: async () =>
+      Object.keys(results).map((team) => ({
+        ...seriesOf('up', results[team]),
+        labels: ['__name__', 'up', ...labelsOf(team)],
+      })),
+  }
+  const services = all.map((one, index) => ({ id: `${index}`, name: `${index}`, checks: [nameOf(one, targets)] }))
+  const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
+  const observer = new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs))
+  expect((await observer.observe()).services).toMatchObject([{ state: 'up' }, { state: 'down' }])
+})
+
 /** Shows the target `db` of the team red. `world` has the series and the firing alerts by team, and can be changed. */
-function observerOfRed(world: { team: string; results: Record<string, string>; firing: string[] }) {
+function observerOfRed(
+  world: { team: string; results: Record<string, string>; firing: string[] },
+  ruleLabels: string[] = [],
+) {
   const labelsOf = (team: string) => [...labels, 'team', team]
   const targets = () => ({ customized: () => [], all: () => [{ ...target, labels: labelsOf(world.team) }] })
   const alerts = () => world.firing.map((team) => ({ labels: labelsOf(team), state: 'firing' }))
@@ -102,7 +133,7 @@ function observerOfRed(world: { team: string; results: Record<string, string>; f
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets,
     ruleGroups: async () => [
-      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: [], annotations: [], alerts: alerts() }] },
+      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: ruleLabels, annotations: [], alerts: alerts() }] },
     ],
     samples: async () =>
       Object.entries(world.results).map(([team, results]) => ({
@@ -127,6 +158,11 @@ it('shows neither the alert nor the history of a namesake that came later and wa
   expect((await observer.observe()).services).toMatchObject([
     { state: 'up', history: { total: { selected: ['red'] } } },
   ])
+})
+
+it('the last failures of a removed namesake do not count for an alert whose rule sets the team', async () => {
+  const world = { team: 'red', results: { red: '1111111', blue: '0000000' }, firing: ['ops'] }
+  expect((await observerOfRed(world, ['team', 'ops']).observe()).services).toMatchObject([{ state: 'up' }])
 })
 
 it('an outage goes on when its target gets another team', async () => {

@@ -53,7 +53,7 @@ it.each([
 ])('the alert %s with %j in a group with %j is %s for a probe', (name, rule, group, expected) => {
   const alerts = [{ labels: ['instance', 'shop', 'job', 'sites'], state: 'firing' }]
   const alertOf = outageAlerts(
-    [{ ...group, rules: [{ kind: 'alerting', name, annotations: [], alerts, ...rule }] }],
+    [{ ...group, rules: [{ kind: 'alerting', name, labels: [], annotations: [], alerts, ...rule }] }],
     [],
   )
   expect(alertOf({ job: 'sites', instance: 'shop', distinctions: [] }, outageAlertNames.probe)).toBe(expected)
@@ -66,7 +66,7 @@ it.each([
   [['team', 'shop'], ['team', '{{ $labels.owner }}'], 'firing'],
   [[], [], undefined],
   [['team', 'shop'], ['severity', 'critical'], undefined],
-])('for a target with %j, an alert of the team ops from a rule with %j is %s', (ofTarget, labels, expected) => {
+])('for a failing target with %j, an alert of the team ops from a rule with %j is %s', (ofTarget, labels, expected) => {
   const name = ['instance', 'db', 'job', 'node']
   const alerts = [{ labels: [...name, 'team', 'ops'], state: 'firing' }]
   const alertOf = outageAlerts(
@@ -74,7 +74,7 @@ it.each([
     [],
   )
   const check = { job: 'node', instance: 'db', distinctions: [] }
-  expect(alertOf(check, ['TargetDown'], [...name, ...ofTarget])).toBe(expected)
+  expect(alertOf(check, ['TargetDown'], [...name, ...ofTarget], true)).toBe(expected)
 })
 
 it.each([
