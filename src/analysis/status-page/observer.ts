@@ -177,14 +177,24 @@ export class Observer {
     const statuses = new Map<string, CheckStatus>()
     for (const target of targets) {
       const key = keyOf(target.name)
-      const own = seriesByInstance.get(target.name.instance)?.filter(({ labels }) => isAbout(target.name, labels))
-      const byMetric = Map.groupBy(own ?? [], ({ labels }) => metricName(labels))
+      const ofInstance = seriesByInstance.get(target.name.instance) ?? []
+      const own = ofInstance.filter(({ labels }) => isAbout(target.name, labels))
+      const byMetric = Map.groupBy(own, ({ labels }) => metricName(labels))
+      const hasNamesakeFailed = ofInstance.some(
+        (one) => labelValue(one.labels, 'job') === target.name.job && !own.includes(one) && one.values.includes(0),
+      )
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const series = byMetric.get(metric) ?? []
         const isFailing = series.some(({ labels, values }) => values.at(-1) === 0 && !contradict(labels, target.labels))
         // An alert with other labels continues an outage after a change of them. Otherwise it is a removed namesake's
-        const alert = alertOf(target.name, alertNames, wasDown ? undefined : target.labels, isFailing)
+        const alert = alertOf(
+          target.name,
+          alertNames,
+          wasDown ? undefined : target.labels,
+          isFailing,
+          hasNamesakeFailed,
+        )
         const past = { wasDown, observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series, ...past }, nowMs)
       }

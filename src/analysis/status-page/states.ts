@@ -54,7 +54,8 @@ export const contradict = (labels: Labels, targetLabels: Labels): boolean =>
  * Returns a function that gives the state of the alert for a target's outage. Of the built-in alerts, it considers
  * those with the given names, and with `targetLabels` only those that began on a target with these labels.
  *
- * A rule may set or drop the labels that tell namesakes apart. Its alert then counts only for a check that `isFailing`.
+ * A rule may set or drop the labels that tell namesakes apart. Its alert then counts for a check that `isFailing`. If
+ * no namesake has failed either, the alert has another cause than failed checks, and its labels decide.
  */
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
@@ -64,6 +65,7 @@ export function outageAlerts(
   alertNames: readonly string[],
   targetLabels?: Labels,
   isFailing?: boolean,
+  hasNamesakeFailed?: boolean,
 ) => AlertState | undefined {
   const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
@@ -76,13 +78,14 @@ export function outageAlerts(
     .flatMap((rule) => rule.alerts.map((alert) => ({ rule, alert, labels: alert.presentLabels ?? alert.labels })))
   const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
 
-  return (name, alertNames, targetLabels, isFailing = false) => {
+  return (name, alertNames, targetLabels, isFailing = false, hasNamesakeFailed = false) => {
     const own = (byInstance.get(name.instance) ?? []).filter(({ rule, labels }) => {
       const inherited = withoutLabels(labels, new Set(labelPairs(rule.labels).map(([label]) => label)))
       const isOfCheck = name.distinctions.every(({ name: label, value }) => {
         if (labelValue(inherited, label) !== '') return labelValue(inherited, label) === value
-        // The alert of the namesake that lacks the label continues its outage between failures
-        return isFailing || (targetLabels === undefined && value === '' && labelValue(labels, label) === '')
+        if (isFailing || hasNamesakeFailed) return isFailing
+        // An alert without the label begins no outage, but continues one between failures
+        return labelValue(labels, label) === value && (value !== '' || targetLabels === undefined)
       })
       if (labelValue(labels, 'job') !== name.job || !isOfCheck) return false
       if (!builtInNames.has(rule.name)) return true

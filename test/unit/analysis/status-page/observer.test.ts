@@ -93,12 +93,8 @@ it('shows neither the outage nor the history of another team whose target has th
   ])
 })
 
-it.each([
-  ['sets the team of the healthy one', 'ops', ['team', 'ops']],
-  ['sets a third team', 'red', ['team', 'ops']],
-  ['drops the team', '', []],
-])('of two namesakes, only the failing one is down if the rule %s', async (_, healthyTeam, ofRule) => {
-  const results = { [healthyTeam]: '1111111', blue: '1111100' }
+/** Shows a target for each team of `results`, while an alert of a rule with the labels `ofRule` fires. */
+function observerOfNamesakes(results: Record<string, string>, ofRule: string[]) {
   const labelsOf = (team: string) => (team === '' ? labels : [...labels, 'team', team])
   const all = Object.keys(results).map((team) => ({ ...target, labels: labelsOf(team) }))
   const targets = { customized: () => [], all: () => all }
@@ -117,7 +113,24 @@ it.each([
   }
   const services = all.map((one, index) => ({ id: `${index}`, name: `${index}`, checks: [nameOf(one, targets)] }))
   const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
-  const observer = new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs))
+  return new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs))
+}
+
+it.each([
+  ['sets the team of the healthy one', { ops: '1111111', blue: '1111100' }, ['team', 'ops']],
+  ['sets a third team', { red: '1111111', blue: '1111100' }, ['team', 'ops']],
+  ['drops the team', { '': '1111111', blue: '1111100' }, []],
+  ['names its team, and no check has failed', { red: '1111111', blue: '1111111' }, ['team', 'blue']],
+])('of two namesakes, only the failing one is down if the rule %s', async (_, results, ofRule) => {
+  const { services } = await observerOfNamesakes(results, ofRule).observe()
+  expect(services).toMatchObject([{ state: 'up' }, { state: 'down' }])
+})
+
+it('a target without a team recovers while its namesake keeps their common alert firing', async () => {
+  const results = { '': '1110000', blue: '1110000' }
+  const observer = observerOfNamesakes(results, [])
+  expect((await observer.observe()).services).toMatchObject([{ state: 'down' }, { state: 'down' }])
+  results[''] = '0001111'
   expect((await observer.observe()).services).toMatchObject([{ state: 'up' }, { state: 'down' }])
 })
 
