@@ -12,7 +12,6 @@ export function trimAllocator(): void {
 
 function findMallocTrim(): NonNullable<typeof mallocTrim> | null {
   // Node would print that the module is experimental, in the middle of the server's log
-  // oxlint-disable-next-line typescript/unbound-method
   const { emitWarning } = process
   process.emitWarning = () => {}
   try {
