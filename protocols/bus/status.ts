@@ -156,6 +156,8 @@ export type AlertStatus = Readonly<{
   labels: Labels
   /** Set if its target was changed since it began: the labels that it would get now. */
   presentLabels?: Labels
+  /** The labels of its series that the rule has replaced or removed. Default: none. */
+  overriddenLabels?: Labels
   annotations: Labels
   state: 'inactive' | 'pending' | 'firing'
   activeAtMs: number

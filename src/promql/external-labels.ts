@@ -13,6 +13,7 @@ import type { Matcher } from '../core/model/matcher.ts'
 import { compileMatcher } from '../core/model/matching.ts'
 import type { Call, Expr, Span, VectorSelector } from './ast.ts'
 import { valueType } from './check.ts'
+import { selectingAggregates } from './kept-labels.ts'
 
 type Names = ReadonlySet<string>
 /** The external labels. Matchers can select by all of them, but results do not get the `hidden` ones. */
@@ -75,7 +76,7 @@ function rewrite(expr: Expr, needed: Names, external: External): Expr {
       const { op, param, grouping, without } = expr
       const isGroupLabel = (name: string): boolean => (without ? !grouping.includes(name) : grouping.includes(name))
       const groupLabels = new Set([...external.values.keys()].filter(isGroupLabel))
-      const keepsLabels = ['topk', 'bottomk', 'limitk', 'limit_ratio'].includes(op)
+      const keepsLabels = selectingAggregates.has(op)
       return {
         ...expr,
         param: param === null ? null : rewriteChild(param),

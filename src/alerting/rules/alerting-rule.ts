@@ -33,7 +33,15 @@ import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts
 import type { Removal } from '../../core/model/alerts/removal.ts'
 import { hasOtherProblem, withContinuedProblem } from '../../core/model/alerts/problem.ts'
 import type { Labels } from '../../core/model/labels.ts'
-import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
+import {
+  labelPairs,
+  labelsEqual,
+  labelsKey,
+  labelValue,
+  metricNameLabel,
+  onlyLabels,
+  withLabel,
+} from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
@@ -143,6 +151,7 @@ export class AlertingRule {
   /** Grows when an alert begins, changes its state or ends. group-records.ts then writes the record. */
   changes = 0
   readonly #owner: Labels
+  readonly #labelNames: ReadonlySet<string>
   readonly #labelTexts: Texts
   readonly #annotationTexts: Texts
 
@@ -157,6 +166,7 @@ export class AlertingRule {
     this.#owner = owner
     this.memory = memory
     this.labelWarning = valueLabelWarning(labelPairs(this.labels))
+    this.#labelNames = new Set(labelPairs(this.labels).map(([name]) => name))
     // The name of a tenant is never a template
     this.#labelTexts = compileTexts(options.name, this.labels).map(([name, text]) => [
       name,
@@ -248,6 +258,10 @@ export class AlertingRule {
         if (hasTimedOut(existing, timeMs) || wasUnknownWhenSent) existing.lastSentAtMs = null
         if (hasOtherProblem(existing.annotations, annotations)) {
           existing.lastSentAtMs = null
+          this.changes++
+        }
+        if (!labelsEqual(existing.overriddenLabels ?? [], alert.overriddenLabels ?? [])) {
+          existing.overriddenLabels = alert.overriddenLabels
           this.changes++
         }
 
@@ -374,7 +388,7 @@ export class AlertingRule {
     if (targetPauseEndMs === undefined || alert.state !== 'firing' || alert.keepFiringSinceMs !== null) return false
 
     // A label of the rule, such as `team`, may differ from the target's label of that name
-    const removals = [...labelPairs(this.labels)].flatMap(([name]) => [name, ''])
+    const removals = [...this.#labelNames].flatMap((name) => [name, ''])
     const endMs = targetPauseEndMs(overrideLabels(presentLabelsOf(alert), mergePairs(removals, this.#owner)))
     const text =
       endMs === null ? '' : `This alert is not checked, because its target is paused until ${printIsoSeconds(endMs)}.`
@@ -449,7 +463,10 @@ export class AlertingRule {
       memory.use(Math.max(memory.usedBytes(), bytes))
       const histogram = vector.histograms?.[index] ?? null
       const value = histogram === null ? vector.values[index]! : 0
-      found.set(key, { ...pendingAlert(labels, annotations, value, evaluation.timeMs), ...targetState })
+      const alert = { ...pendingAlert(labels, annotations, value, evaluation.timeMs), ...targetState }
+      const overriddenLabels = onlyLabels(vector.labels[index]!, this.#labelNames)
+      if (overriddenLabels.length > 0) alert.overriddenLabels = overriddenLabels
+      found.set(key, alert)
     }
 
     // Alerts that remain although they are absent get the same limit

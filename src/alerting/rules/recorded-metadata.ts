@@ -12,6 +12,7 @@ import {
 } from '../../core/model/metadata.ts'
 import type { Expr } from '../../promql/ast.ts'
 import { valueType } from '../../promql/check.ts'
+import { selectingAggregates } from '../../promql/kept-labels.ts'
 
 const noMetadata: Metadata = { type: 'unknown', unit: '', help: '' }
 
@@ -75,7 +76,6 @@ function typeByName(name: string): MetricType {
   return name.endsWith('_info') ? 'info' : 'unknown'
 }
 
-const selectingAggregates: ReadonlySet<string> = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
 const sortFunctions: ReadonlySet<string> = new Set(['sort', 'sort_desc', 'sort_by_label', 'sort_by_label_desc'])
 const comparisons: ReadonlySet<string> = new Set(['==', '!=', '>', '<', '>=', '<='])
 

@@ -217,10 +217,11 @@ function alertingStatusOf(rule: Rule, alerting: NonNullable<Rule['alerting']>): 
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue
-    const { labels, renamed, state, activeAtMs, keepFiringSinceMs, value } = alert
+    const { labels, renamed, overriddenLabels, state, activeAtMs, keepFiringSinceMs, value } = alert
     alerts.push({
       labels,
       ...(renamed !== undefined && { presentLabels: renamed.labels }),
+      ...(overriddenLabels !== undefined && { overriddenLabels }),
       annotations: annotationsWithOutage(alert),
       state,
       activeAtMs,

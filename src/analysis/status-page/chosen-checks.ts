@@ -16,7 +16,7 @@ const jobAndInstance = (labels: Labels): [string, string] => [labelValue(labels,
 
 const targetsByName = new WeakMap<readonly KnownTarget[], ReadonlyMap<string, readonly KnownTarget[]>>()
 
-function targetsNamed(job: string, instance: string, targets: TargetLookup): readonly KnownTarget[] {
+export function targetsNamed(job: string, instance: string, targets: TargetLookup): readonly KnownTarget[] {
   const byName = targetsByName.getOrInsertComputed(targets.all(), (all) =>
     Map.groupBy(all, ({ labels }) => labelsKey(jobAndInstance(labels))),
   )

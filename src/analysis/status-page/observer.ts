@@ -17,23 +17,16 @@ import { covers, outageAlertNames } from '../availability/maintenance/coverage.t
 import type { MaintenanceWindow, MaintenanceWindows } from '../availability/maintenance/window.ts'
 import { availabilityMetrics } from '../availability/series.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { isAbout, keyOf, presentNameOf, targetOf } from './chosen-checks.ts'
+import { isAbout, keyOf, presentNameOf, targetOf, targetsNamed } from './chosen-checks.ts'
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
 import type { Notes } from './notes.ts'
+import { outageAlerts } from './outage-alerts.ts'
 import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
 import type { CheckName, ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
 import type { PageSettings } from './settings.ts'
-import {
-  checkStatus,
-  contradict,
-  outageAlerts,
-  resultsRangeMs,
-  serviceState,
-  type CheckStatus,
-  type Results,
-} from './states.ts'
+import { checkStatus, resultsRangeMs, serviceState, type CheckStatus, type Results } from './states.ts'
 
 export type Sources = Readonly<{
   targets: () => TargetLookup
@@ -167,6 +160,7 @@ export class Observer {
     const nowMs = Math.floor(this.#clock.nowMs())
     const startMs = nowMs - largest(targets.map(resultsRangeMs))
     const { exporterSignals } = this.#sources
+    const known = this.#sources.targets()
     const [groups, allSeries] = await Promise.all([
       this.#sources.ruleGroups(),
       this.#sources.samples(resultMatchers(targets, exporterSignals), startMs, nowMs),
@@ -176,25 +170,16 @@ export class Observer {
 
     const statuses = new Map<string, CheckStatus>()
     for (const target of targets) {
-      const key = keyOf(target.name)
-      const ofInstance = seriesByInstance.get(target.name.instance) ?? []
-      const own = ofInstance.filter(({ labels }) => isAbout(target.name, labels))
+      const { name } = target
+      const key = keyOf(name)
+      const own = (seriesByInstance.get(name.instance) ?? []).filter(({ labels }) => isAbout(name, labels))
       const byMetric = Map.groupBy(own, ({ labels }) => metricName(labels))
-      const hasNamesakeFailed = ofInstance.some(
-        (one) => labelValue(one.labels, 'job') === target.name.job && !own.includes(one) && one.values.includes(0),
-      )
+      const namesakes = targetsNamed(name.job, name.instance, known).map(({ labels }) => labels)
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const series = byMetric.get(metric) ?? []
-        const isFailing = series.some(({ labels, values }) => values.at(-1) === 0 && !contradict(labels, target.labels))
         // An alert with other labels continues an outage after a change of them. Otherwise it is a removed namesake's
-        const alert = alertOf(
-          target.name,
-          alertNames,
-          wasDown ? undefined : target.labels,
-          isFailing,
-          hasNamesakeFailed,
-        )
+        const alert = alertOf({ name, namesakes, alertNames, targetLabels: wasDown ? undefined : target.labels })
         const past = { wasDown, observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series, ...past }, nowMs)
       }

@@ -5,6 +5,7 @@
 // are therefore removed, and a join with a filter further inside is not checked.
 import type { Binary, Expr } from '../../../promql/ast.ts'
 import { valueType } from '../../../promql/check.ts'
+import { selectingAggregates } from '../../../promql/kept-labels.ts'
 import { printExpr, printOperator } from '../../../promql/print.ts'
 import { childrenOf, nodesOf } from '../../../promql/walk.ts'
 import { exactName, usuallyEmpty } from './needs.ts'
@@ -20,7 +21,6 @@ export type Join = Readonly<{
 
 const textLengthMax = 200
 const comparisons = new Set(['==', '!=', '>', '<', '>=', '<='])
-const selectingAggregates = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
 /** The position in the text that generated nodes get. They are only printed, so it does not matter. */
 const span = { from: 0, to: 0 }
 

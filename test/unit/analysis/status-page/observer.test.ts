@@ -1,8 +1,11 @@
 import { expect, it } from 'vitest'
+import { openRules, statusOf } from '../../../../src/alerting/rules/rule-state.ts'
 import { nameOf } from '../../../../src/analysis/status-page/chosen-checks.ts'
 import { Histories } from '../../../../src/analysis/status-page/histories.ts'
 import { Observer } from '../../../../src/analysis/status-page/observer.ts'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
+import { stableFeatures } from '../../../../src/promql/parse/parse.ts'
 import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
 
 const nowMs = 1e12
@@ -93,18 +96,22 @@ it('shows neither the outage nor the history of another team whose target has th
   ])
 })
 
-/** Shows a target for each team of `results`, while an alert of a rule with the labels `ofRule` fires. */
-function observerOfNamesakes(results: Record<string, string>, ofRule: string[]) {
+/** Shows a target for each team of `results`, while a real rule that sets the team `ofRule` fires for that of blue. */
+async function statesOfNamesakes(results: Record<string, string>, ofRule: string) {
   const labelsOf = (team: string) => (team === '' ? labels : [...labels, 'team', team])
   const all = Object.keys(results).map((team) => ({ ...target, labels: labelsOf(team) }))
   const targets = { customized: () => [], all: () => all }
-  const alerts = [{ labels: [...labels, ...ofRule], state: 'firing' }]
+  const annotations = ['promhive_target_down', 'true']
+  const options = { kind: 'alert', name: 'Own', expr: 'healthy == 0', forMs: 0, labels: ['team', ofRule], annotations }
+  const [rule] = finishSteps(openRules({ labels: [], rules: [options] }, { features: stableFeatures, flags: {} }))
+  await rule.alerting.evaluate(
+    { labels: [labelsOf('blue')], values: [0] },
+    { timeMs: nowMs, limit: 0, expanded: () => {} },
+  )
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => targets,
-    ruleGroups: async () => [
-      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: ofRule, annotations: [], alerts }] },
-    ],
+    ruleGroups: async () => [{ rules: [statusOf(rule)] }],
     samples: async () =>
       Object.keys(results).map((team) => ({
         ...seriesOf('up', results[team]),
@@ -113,35 +120,30 @@ function observerOfNamesakes(results: Record<string, string>, ofRule: string[]) 
   }
   const services = all.map((one, index) => ({ id: `${index}`, name: `${index}`, checks: [nameOf(one, targets)] }))
   const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
-  return new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs))
+  const status = await new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs)).observe()
+  return status.services.map(({ state }) => state)
 }
 
 it.each([
-  ['sets the team of the healthy one', { ops: '1111111', blue: '1111100' }, ['team', 'ops']],
-  ['sets a third team', { red: '1111111', blue: '1111100' }, ['team', 'ops']],
-  ['drops the team', { '': '1111111', blue: '1111100' }, []],
-  ['names its team, and no check has failed', { red: '1111111', blue: '1111111' }, ['team', 'blue']],
-])('of two namesakes, only the failing one is down if the rule %s', async (_, results, ofRule) => {
-  const { services } = await observerOfNamesakes(results, ofRule).observe()
-  expect(services).toMatchObject([{ state: 'up' }, { state: 'down' }])
-})
-
-it('a target without a team recovers while its namesake keeps their common alert firing', async () => {
-  const results = { '': '1110000', blue: '1110000' }
-  const observer = observerOfNamesakes(results, [])
-  expect((await observer.observe()).services).toMatchObject([{ state: 'down' }, { state: 'down' }])
-  results[''] = '0001111'
-  expect((await observer.observe()).services).toMatchObject([{ state: 'up' }, { state: 'down' }])
+  ['sets the team of the healthy one', { ops: '1111111', blue: '1111100' }, 'ops'],
+  ['sets a third team', { red: '1111111', blue: '1111100' }, 'ops'],
+  ['removes the team', { '': '1111111', blue: '1111100' }, ''],
+  ['names its team, and no check has failed', { red: '1111111', blue: '1111111' }, 'blue'],
+  ['names its team, and a scrape of the other has just failed', { red: '1111110', blue: '1111111' }, 'blue'],
+  ['names its team, and a scrape of the other has failed before', { red: '1111011', blue: '1111111' }, 'blue'],
+])('of two namesakes, only the one with the alert is down if the rule %s', async (_, results, ofRule) => {
+  expect(await statesOfNamesakes(results, ofRule)).toEqual(['up', 'down'])
 })
 
 /** Shows the target `db` of the team red. `world` has the series and the firing alerts by team, and can be changed. */
 function observerOfRed(
   world: { team: string; results: Record<string, string>; firing: string[] },
   ruleLabels: string[] = [],
+  overriddenLabels?: string[],
 ) {
   const labelsOf = (team: string) => [...labels, 'team', team]
   const targets = () => ({ customized: () => [], all: () => [{ ...target, labels: labelsOf(world.team) }] })
-  const alerts = () => world.firing.map((team) => ({ labels: labelsOf(team), state: 'firing' }))
+  const alerts = () => world.firing.map((team) => ({ labels: labelsOf(team), overriddenLabels, state: 'firing' }))
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets,
@@ -175,7 +177,9 @@ it('shows neither the alert nor the history of a namesake that came later and wa
 
 it('the last failures of a removed namesake do not count for an alert whose rule sets the team', async () => {
   const world = { team: 'red', results: { red: '1111111', blue: '0000000' }, firing: ['ops'] }
-  expect((await observerOfRed(world, ['team', 'ops']).observe()).services).toMatchObject([{ state: 'up' }])
+  expect((await observerOfRed(world, ['team', 'ops'], ['team', 'blue']).observe()).services).toMatchObject([
+    { state: 'up' },
+  ])
 })
 
 it('an outage goes on when its target gets another team', async () => {

@@ -1,7 +1,7 @@
 // An alert keeps its labels when its target is renamed. The status page must still know whose outage it is.
 import { expect, it } from 'vitest'
 import { channels } from '../../../../protocols/bus/control.ts'
-import { outageAlerts } from '../../../../src/analysis/status-page/states.ts'
+import { outageAlerts } from '../../../../src/analysis/status-page/outage-alerts.ts'
 import { formerNamesLabel } from '../../../../src/core/model/targets/setting-labels.ts'
 import { watch, type Target } from '../../../support/paging/outages.ts'
 
@@ -23,6 +23,8 @@ it('an outage follows a rename, and is not that of the target which takes the ol
 
   const groups = await world.run(world.server('a')!.roles.control.request(channels.ruleGroups, null))
   const alertOf = outageAlerts(groups.flat(), [])
-  const states = ['new', 'old'].map((instance) => alertOf({ job: 'node', instance, distinctions: [] }, ['TargetDown']))
+  const states = ['new', 'old'].map((instance) =>
+    alertOf({ name: { job: 'node', instance, distinctions: [] }, namesakes: [], alertNames: ['TargetDown'] }),
+  )
   expect(states).toEqual(['firing', undefined])
 })

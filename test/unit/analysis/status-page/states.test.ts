@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest'
-import { outageAlertNames } from '../../../../src/analysis/availability/maintenance/coverage.ts'
-import { checkStatus, outageAlerts, serviceState } from '../../../../src/analysis/status-page/states.ts'
+import { checkStatus, serviceState } from '../../../../src/analysis/status-page/states.ts'
 
 const target = { intervalMs: 60_000, timeoutMs: 10_000 }
 
@@ -21,6 +20,9 @@ it.each([
   ['a long failure without a rule', '.xxxxxx', undefined, false, 'down'],
   ['an alert that is missing while its rule moves', '.xx', undefined, true, 'down'],
   ['only failures, as after a long stop', 'xx', 'pending', false, 'unknown'],
+  ["an alert that may be a namesake's", '...', 'ambiguous', false, 'unknown'],
+  ['that alert and one failure', '..x', 'ambiguous', false, 'unknown'],
+  ['that alert and a long failure', '.xxxxxx', 'ambiguous', false, 'down'],
   ['a recovery', 'xx.', undefined, true, 'up'],
   ['a check that cannot run', '..$', undefined, false, 'unknown'],
   ['one missed check', '..__', undefined, false, 'up'],
@@ -41,40 +43,6 @@ it.each([
 ])('a server that has started 30 s ago shows %s with the alert %s as %s', (minutes, alert, expected) => {
   const facts = { target, series: [seriesOf(minutes)], alert, wasDown: false, observedSinceMs: -30_000 }
   expect(checkStatus(facts, 0).state).toBe(expected)
-})
-
-it.each([
-  ['SiteDown', {}, {}, 'firing'],
-  ['Own', { annotations: ['promhive_target_down', 'true'] }, {}, 'firing'],
-  ['CertificateExpiresSoon', {}, {}, undefined],
-  ['TargetDown', { annotations: ['promhive_target_down', 'true'] }, {}, undefined],
-  ['SiteDown', {}, { owner: ['team', 'a'] }, undefined],
-  ['SiteDown', {}, { pausedUntilMs: 1 }, undefined],
-])('the alert %s with %j in a group with %j is %s for a probe', (name, rule, group, expected) => {
-  const alerts = [{ labels: ['instance', 'shop', 'job', 'sites'], state: 'firing' }]
-  const alertOf = outageAlerts(
-    [{ ...group, rules: [{ kind: 'alerting', name, labels: [], annotations: [], alerts, ...rule }] }],
-    [],
-  )
-  expect(alertOf({ job: 'sites', instance: 'shop', distinctions: [] }, outageAlertNames.probe)).toBe(expected)
-  expect(alertOf({ job: 'other', instance: 'shop', distinctions: [] }, outageAlertNames.probe)).toBeUndefined()
-})
-
-it.each([
-  [[], ['team', 'ops'], 'firing'],
-  [['team', 'shop'], ['team', 'ops'], 'firing'],
-  [['team', 'shop'], ['team', '{{ $labels.owner }}'], 'firing'],
-  [[], [], undefined],
-  [['team', 'shop'], ['severity', 'critical'], undefined],
-])('for a failing target with %j, an alert of the team ops from a rule with %j is %s', (ofTarget, labels, expected) => {
-  const name = ['instance', 'db', 'job', 'node']
-  const alerts = [{ labels: [...name, 'team', 'ops'], state: 'firing' }]
-  const alertOf = outageAlerts(
-    [{ rules: [{ kind: 'alerting', name: 'TargetDown', labels, annotations: [], alerts }] }],
-    [],
-  )
-  const check = { job: 'node', instance: 'db', distinctions: [] }
-  expect(alertOf(check, ['TargetDown'], [...name, ...ofTarget], true)).toBe(expected)
 })
 
 it.each([
