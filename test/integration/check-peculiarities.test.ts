@@ -104,6 +104,7 @@ describe('a port', () => {
   it.each([
     ['caching_sha2_password', 0],
     ['client_ed25519', 64],
+    ['parsec', 1],
   ])('of MySQL gets a reply for the method %s', async (method, length) => {
     const run = await scripted(greeting, packet(2, `\xfe${method}\0salt`), error(4, 1045))
     expect((await run()).received[1]).toEqual(packet(3, '\0'.repeat(length)))

@@ -116,13 +116,16 @@ function loginPayload(): Buffer {
   return Buffer.concat([head, Buffer.from('promhive-check\0\0mysql_native_password\0')])
 }
 
-const ed25519SignatureBytes = 64
+/**
+ * MariaDB counts it as an error of the handshake if a signature of ed25519 has another length, or if one of PARSEC is
+ * wrong. Any reply but an empty one ends PARSEC before that signature.
+ */
+const replyBytesByMethod: ReadonlyMap<string, number> = new Map(Object.entries({ client_ed25519: 64, parsec: 1 }))
 
 /** For an unknown user, a server picks the method of any account. An empty reply stands for an empty password. */
 function replyTo(payload: Buffer): Buffer {
-  // MariaDB counts a signature of another length as an error of the handshake
-  const needsSignature = payload[0] === packetKinds.otherMethod && payload.includes('client_ed25519\0')
-  return Buffer.alloc(needsSignature ? ed25519SignatureBytes : 0)
+  const method = payload[0] === packetKinds.otherMethod ? payload.toString('latin1', 1, payload.indexOf(0)) : ''
+  return Buffer.alloc(replyBytesByMethod.get(method) ?? 0)
 }
 
 function packet(number: number, payload: Buffer): Buffer {
