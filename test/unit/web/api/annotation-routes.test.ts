@@ -1,6 +1,7 @@
 // Grafana's API for annotations, on the real store. Tokens and hives are in test/e2e/user.test.ts and
 // test/e2e/hive-user-commands.test.ts.
 import { Readable } from 'node:stream'
+import { fastify } from 'fastify'
 import { expect, it } from 'vitest'
 import { mergeState } from '../../../../src/cli/tool/backup-state.ts'
 import { restoreBackup } from '../../../../src/cli/tool/restore-backup.ts'
@@ -13,6 +14,7 @@ import { simulatedRandom } from '../../../../src/core/ports/simulated/random.ts'
 import { annotationsPerDayMax, AnnotationStore } from '../../../../src/server/annotations.ts'
 import { copyState } from '../../../../src/server/storage/backup-state.ts'
 import { Form } from '../../../../src/web/api/edge/form.ts'
+import { canonicalUrl } from '../../../../src/web/api/edge/path-spellings.ts'
 import { annotationRoutes } from '../../../../src/web/api/prometheus/annotations/routes.ts'
 
 const startMs = 1.8e12
@@ -55,6 +57,7 @@ it.each([
   ['', { text: 'a', time: 1.7e12, timeEnd: 0, tags: null, isRegion: false }, { time: 1.7e12, timeEnd: 1.7e12 }],
   ['', { text: 'a', time: 1.7e9, timeEnd: 1.7e9 + 60 }, { time: 1.7e12, timeEnd: 1.7e12 + 60_000 }],
   ['', { text: 'a', time: 1.75e12, timeEnd: 1.7e12 }, { time: 1.7e12, timeEnd: 1.75e12 }],
+  ['', { text: 'a', timeEnd: startMs + 60_000 }, { time: startMs, timeEnd: startMs + 60_000 }],
   ['', '\uFEFF{"text":"a","tags":[" b","b",""]}\r\n', { text: 'a', tags: ['b'] }],
   ['/graphite', { what: 'a', data: 'b', when: 1.7e9, tags: 'c d' }, { text: 'a\nb', time: 1.7e12, tags: ['c', 'd'] }],
 ])('reads POST %s %j', async (path, body, expected) => {
@@ -87,6 +90,25 @@ it('filters like Grafana, and lists the newest first', async () => {
   expect(await texts('tags=b&tags=c&matchAny=true')).toEqual(['panel', 'period'])
   expect(await texts('dashboardUID=shop&panelId=2')).toEqual(['panel'])
   expect(await texts('limit=2')).toEqual(['panel', 'period'])
+})
+
+it("reads Grafana's tags as keys with values, and its booleans", async () => {
+  const { ask, texts } = server()
+  await ask('POST', { text: 'prod', time: startMs + 2, tags: ['env: prod'] })
+  await ask('POST', { text: 'test', time: startMs + 1, tags: ['env:test'] })
+  await ask('POST', { text: 'other', tags: ['environment'] })
+  expect(await texts('tags=env')).toEqual(['prod', 'test'])
+  expect(await texts('tags=env:prod')).toEqual(['prod'])
+  expect(await texts('tags=')).toEqual(['prod', 'test', 'other'])
+  expect(await texts('tags=env:test&tags=environment&matchAny=True')).toEqual(['test', 'other'])
+})
+
+it.each([
+  ['/monitor/api/annotations/', '/monitor/api/annotations'],
+  ['/monitor/api/annotations/7/?a=b', '/monitor/api/annotations/7?a=b'],
+  ['/monitor/api/v1/query/', '/monitor/api/v1/query/'],
+])('routes %s as %s', (url, expected) => {
+  expect(canonicalUrl(fastify(), 'POST', url, { routePrefix: '/monitor' })).toBe(expected)
 })
 
 it('ends a deployment by PATCH, and replaces its tags by PUT', async () => {

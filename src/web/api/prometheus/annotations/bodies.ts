@@ -64,7 +64,7 @@ async function readJson<T>(request: BodySource, shape: Shape<T>): Promise<T> {
 
 export async function readAnnotation(request: BodySource, nowMs: number): Promise<AnnotationContent> {
   const body = await readJson(request, grafanaBody)
-  return checked({ ...body, time: body.time || body.timeEnd || Math.floor(nowMs), tags: body.tags ?? [] })
+  return checked({ ...body, time: body.time || Math.floor(nowMs), tags: body.tags ?? [] })
 }
 
 export async function readGraphiteEvent(request: BodySource, nowMs: number): Promise<AnnotationContent> {

@@ -6,6 +6,7 @@ import type { ApiResponse } from '../../edge/envelope.ts'
 import { badRequest, type Form } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { ownerOf } from '../../edge/saved-documents.ts'
+import { parseBoolean } from '../parameters.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import { readAnnotation, readChange, readGraphiteEvent, type AnnotationContent } from './bodies.ts'
 
@@ -126,6 +127,14 @@ export function annotationRoutes({ backend, options, clock }: Edge): Route[] {
 
 const withoutTenant = ({ tenant: _tenant, ...annotation }: OwnedAnnotation): Annotation => annotation
 
+/** In Grafana, a tag is a key with an optional value. So the filter `env` also selects `env:prod` and `env: prod`. */
+type Tag = Readonly<{ key: string; value: string }>
+
+function parseTag(text: string): Tag {
+  const [key = '', ...rest] = text.split(':')
+  return { key: key.trim(), value: rest.join(':').trim() }
+}
+
 /** The annotations that pass the filters of a request, the newest first. */
 function selected(annotations: readonly OwnedAnnotation[], form: Form): OwnedAnnotation[] {
   const numberOf = (name: string): number => {
@@ -137,11 +146,15 @@ function selected(annotations: readonly OwnedAnnotation[], form: Form): OwnedAnn
   const toMs = numberOf('to') || Infinity
   const panelId = numberOf('panelId')
   const dashboardUID = form.first('dashboardUID')
-  const tags = form.all('tags')
-  const needsAllTags = tags.length === 0 || form.first('matchAny') !== 'true'
+  const tags = form
+    .all('tags')
+    .map(parseTag)
+    .filter(({ key }) => key !== '')
+  const needsAllTags = tags.length === 0 || parseBoolean(form.first('matchAny')) !== true
 
   const isSelected = (annotation: Annotation): boolean => {
-    const hasTag = (tag: string): boolean => annotation.tags.includes(tag)
+    const hasTag = ({ key, value }: Tag): boolean =>
+      annotation.tags.map(parseTag).some((tag) => tag.key === key && (value === '' || tag.value === value))
     return (
       annotation.timeEnd >= fromMs &&
       annotation.time <= toMs &&

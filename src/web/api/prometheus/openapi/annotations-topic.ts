@@ -44,7 +44,7 @@ export const annotations: ApiTopic = {
       parameters: [
         optional('from', 'Only those that end at or after this time.', integer),
         optional('to', 'Only those that begin at or before this time.', integer),
-        optional('tags', 'Only those with all of these tags.', listOf(text)),
+        optional('tags', 'Only those with all of these tags. `env` also selects `env:prod`.', listOf(text)),
         optional('matchAny', 'With `true`, one of the tags is enough.', flag),
         optional('dashboardUID', 'Only those of this dashboard.'),
         optional('panelId', 'Only those of this panel.', integer),
