@@ -67,6 +67,9 @@ function parseSchedule(text: string, timezone: string): Result<CronTiming> {
   // Crontabs often align their fields with tabs or several spaces
   const schedule = text.trim().replaceAll(/\s+/g, ' ')
   if (schedule === '@reboot') return failure('@reboot has no times at which a report could be expected')
+  // With a tilde, cronie draws a time whenever it loads the crontab
+  if (schedule.includes('~'))
+    return failure('only cron knows the time for ~: use the earliest one, and add the range to "grace"')
 
   const { value: expression, problem } = CronExpression.parse(schedule)
   if (problem !== null) return failure(problem)

@@ -15,7 +15,10 @@ const fields: readonly Field[] = [
   { first: 0, last: 6, names: weekdays },
 ]
 
-/** Rewrites `Sunday`, `0/15`, and ranges that wrap around, such as `22-6` and `FRI-MON`. The result may be invalid. */
+/**
+ * Rewrites `Sunday`, `0/15`, steps beyond a field's end, and ranges that wrap around, such as `22-6` and `FRI-MON`.
+ * The result may be invalid.
+ */
 export function respell(expression: string): string {
   const respellField = (text: string, field: Field): string =>
     text
@@ -37,6 +40,10 @@ function shortenNames(item: string, { names }: Field): string {
 }
 
 function respellItem(item: string, { first, last, names }: Field): string {
+  // For cron, a step beyond the field's end leaves only the first value: with 90 for the minutes, a job runs hourly
+  const [, range, rangeStep] = /^(\*|\w+-\w+)\/(\d+)$/.exec(item) ?? []
+  if (range !== undefined) return `${range}/${Math.min(Number(rangeStep), last - first + 1)}`
+
   // A step needs a range: for minutes, `0/15` becomes `*/15`, and `5/15` becomes `5-59/15`
   const [, stepStart, step] = /^(\d*)\/(\d+)$/.exec(item) ?? []
   if (stepStart !== undefined) {
