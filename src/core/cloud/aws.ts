@@ -52,10 +52,10 @@ const containerMetadata = 'http://169.254.170.2'
 const metadataTimeoutMs = 5_000
 /** How long before their expiry credentials are renewed. */
 const renewEarlyMs = 300_000
-/** In place of a profile's name: the profile that `AWS_PROFILE` names, or else `default`. */
+/** In place of a profile's name: the profile that the environment names, or else `default`. */
 const defaultProfile = ''
-/** The keys of a profile that lead to credentials. */
-const credentialKey = /^(aws_access_key_id|role_arn|sso_\w+|login_session|credential_process|credential_source)$/
+/** The keys of a profile that lead to credentials. `role_arn` is none, because it needs them. */
+const credentialKey = /^(aws_access_key_id|source_profile|sso_\w+|login_session|credential_process|credential_source)$/
 
 /** The ports that finding an account needs. */
 type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> &
@@ -192,8 +192,8 @@ export class AwsAccount {
     if (accessKey !== '' && !secretKey.isEmpty) return permanentSession(accessKey, secretKey.reveal())
     if (profile !== '') return this.#profileSession(api, profile)
 
-    const key = this.#env('AWS_ACCESS_KEY_ID')
-    const secret = this.#env('AWS_SECRET_ACCESS_KEY')
+    const key = this.#env('AWS_ACCESS_KEY_ID') || this.#env('AWS_ACCESS_KEY')
+    const secret = this.#env('AWS_SECRET_ACCESS_KEY') || this.#env('AWS_SECRET_KEY')
     if (key !== '' && secret !== '') return permanentSession(key, secret, this.#env('AWS_SESSION_TOKEN'))
 
     const tokenFile = this.#env('AWS_WEB_IDENTITY_TOKEN_FILE')
@@ -213,20 +213,26 @@ export class AwsAccount {
     if (visited.includes(profile.name))
       throw new PromhiveError('DISCOVERY', `the source_profile of ${visited.at(-1)} leads to a cycle`)
     const keys = await this.#keysOf(profile)
-    if (keys.size === 0 && (name !== defaultProfile || profile.name !== 'default'))
+    // As in Prometheus, the profile of `AWS_DEFAULT_PROFILE` may be missing
+    const mustExist = name !== defaultProfile || !['', 'default'].includes(this.#env('AWS_PROFILE'))
+    if (keys.size === 0 && mustExist)
       throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${profile.name}`)
-    if (visited.length === 0 && !keys.keys().some((key) => credentialKey.test(key)))
-      return (await this.#containerSession(api)) ?? this.#instanceSession(api)
-    if (!keys.has('role_arn')) return this.#ownSession(api, profile, keys)
+
+    const usesMachine = visited.length === 0 && !keys.keys().some((key) => credentialKey.test(key))
+    const ownSession = (): Promise<Session> =>
+      usesMachine ? this.#machineSession(api) : this.#ownSession(api, profile, keys)
+    if (!keys.has('role_arn')) return ownSession()
 
     const role = { RoleArn: keys.get('role_arn'), RoleSessionName: keys.get('role_session_name') }
     const tokenFile = keys.get('web_identity_token_file')
     if (tokenFile !== undefined) return this.#assumeWebRole(api, role, tokenFile)
 
+    // A chain of profiles ends at the first source that has keys
+    const endsChain = visited.length > 0 && keys.has('aws_access_key_id')
     const sourceName = keys.get('source_profile') ?? profile.name
     const source =
-      sourceName === profile.name
-        ? await this.#ownSession(api, profile, keys)
+      sourceName === profile.name || endsChain
+        ? await ownSession()
         : await this.#profileSession(api, sourceName, [...visited, profile.name])
     return this.#assumeRole(api, { ...role, ExternalId: keys.get('external_id') }, source.credentials)
   }
@@ -263,6 +269,10 @@ export class AwsAccount {
       Token: text('SessionToken'),
       Expiration: text('Expiration'),
     })
+  }
+
+  async #machineSession(api: Api): Promise<Session> {
+    return (await this.#containerSession(api)) ?? this.#instanceSession(api)
   }
 
   /** Returns null outside containers with a role. */
@@ -346,7 +356,7 @@ export class AwsAccount {
       return { path, text: hasOptionalFile(disk, path) ? decodeText(disk.read(path)) : '' }
     }
     return {
-      name: name || this.#env('AWS_PROFILE') || 'default',
+      name: name || this.#env('AWS_PROFILE') || this.#env('AWS_DEFAULT_PROFILE') || 'default',
       config: read('AWS_CONFIG_FILE', 'config'),
       credentials: read('AWS_SHARED_CREDENTIALS_FILE', 'credentials'),
     }

@@ -79,6 +79,11 @@ it('assumes a role with credential_source or a web identity', async () => {
 
 it.each([
   ['a source with keys and a role', `source_profile = p\n[profile p]\nrole_arn = B\n${keys('OWN')}`, ['OWN', 'B']],
+  [
+    'a source with keys and a source',
+    `source_profile = p\n[profile p]\nrole_arn = B\nsource_profile = q\n${keys('OWN')}\n[profile q]\n${keys('Q')}`,
+    ['OWN', 'B'],
+  ],
   ['keys and credential_source', `credential_source = Ec2InstanceMetadata\n${keys('OWN')}`, ['OWN']],
   [
     'two sources',
@@ -90,6 +95,22 @@ it.each([
   const { calls, logIn } = await machine()
   expect(await logIn(`[default]\nrole_arn = A\n${rest}`)).toBe('A')
   expect(calls).toEqual(signers.map((signer) => `AssumeRole by ${signer}`))
+})
+
+it("assumes the role of a profile without credentials by the instance's role", async () => {
+  const { calls, logIn } = await machine()
+  expect(await logIn('[default]\nrole_arn = A')).toBe('A')
+  expect(calls.at(-1)).toBe('AssumeRole by HOST')
+})
+
+it.each([
+  [{ AWS_DEFAULT_PROFILE: 'p' }, 'P'],
+  [{ AWS_DEFAULT_PROFILE: 'p', AWS_PROFILE: 'default' }, 'DEFAULT'],
+  [{ AWS_DEFAULT_PROFILE: 'missing' }, 'HOST'],
+  [{ AWS_ACCESS_KEY: 'ENV', AWS_SECRET_KEY: 's' }, 'ENV'],
+])('takes the older variables %j, as Prometheus does', async (variables, key) => {
+  const { logIn } = await machine(variables)
+  expect(await logIn(`[default]\n${keys('DEFAULT')}\n[profile p]\n${keys('P')}`)).toBe(key)
 })
 
 it('prefers the web identity of a profile to its keys', async () => {

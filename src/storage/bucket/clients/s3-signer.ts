@@ -51,9 +51,6 @@ export class S3Signer {
     this.endpoint = new S3Endpoint(options, this.#region)
     const environment = {
       ...processEnvironment,
-      // Thanos also reads these older names
-      AWS_ACCESS_KEY_ID: processEnvironment['AWS_ACCESS_KEY_ID'] || processEnvironment['AWS_ACCESS_KEY'],
-      AWS_SECRET_ACCESS_KEY: processEnvironment['AWS_SECRET_ACCESS_KEY'] || processEnvironment['AWS_SECRET_KEY'],
       ...(options.stsEndpoint !== '' && { AWS_ENDPOINT_URL_STS: options.stsEndpoint }),
     }
     this.#account = new AwsAccount({ ...options.account, region: this.#region }, { ...ports, environment })
