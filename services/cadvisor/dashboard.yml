@@ -1,5 +1,6 @@
 # cAdvisor sets its own timestamps, so the series of a stopped container linger for five minutes. Only those of its
-# settings, such as container_start_time_seconds, end at once.
+# settings, such as container_start_time_seconds, end at once. Before version 0.57, that metric is the time of a
+# container's creation, so a restart shows only as another value of the label container_label_restartcount.
 description: Which containers of a machine run, restart or are short of something.
 rows:
   - title: Now
@@ -28,7 +29,9 @@ rows:
             count(group by (name) (
             last_over_time(
             container_start_time_seconds{instance="$instance", container_label_restartcount!=""}[$__range])
-            > time() - $__range_s))
+            > time() - $__range_s
+            or count by (name, id) (group by (name, id, container_label_restartcount) (
+            last_over_time(container_start_time_seconds{instance="$instance", name!=""}[$__range]))) > 1))
             or 0 * count(cadvisor_version_info{instance="$instance"})
       - title: Memory kills
         description: Containers in which a process was killed within this time range.
@@ -71,7 +74,7 @@ rows:
             sum by (name) (container_memory_working_set_bytes{instance="$instance", name!=""}
             and container_start_time_seconds{instance="$instance"})
       - title: Uptime
-        description: A line that falls to zero is a restart or a deployment.
+        description: A line that falls to zero is a deployment, or from cAdvisor 0.57 on also a restart.
         unit: s
         noDataText: no containers
         queries:

@@ -54,8 +54,9 @@ groups:
           summary: 'MySQL at {{ $labels.instance }} has stopped replicating'
           runbook: runbook-databases#replication-is-broken
           promhive_graph: >-
-            mysql_global_status_slave_running
+            mysql_slave_status_slave_io_running * mysql_slave_status_slave_sql_running
             or mysql_slave_status_replica_io_running * mysql_slave_status_replica_sql_running
+            or on (job, instance) mysql_global_status_slave_running
 
       # A replica that waits for its delay to pass is on time, whatever it gives as its lag
       - alert: MysqlReplicaBehind

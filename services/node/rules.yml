@@ -47,7 +47,7 @@ groups:
           node_md_disks_required - ignoring (state) node_md_disks{state="active"} > 0
           or max without (state, zpool) (
             label_replace(
-              node_zfs_zpool_state{state=~"degraded|faulted|suspended"} == 1, "device", "$1", "zpool", "(.+)"
+              node_zfs_zpool_state{state!="online"} == 1, "device", "$1", "zpool", "(.+)"
             )
           )
         for: 5m

@@ -91,7 +91,7 @@ groups:
         expr: |
           (pg_replication_lag_seconds > 300 unless ignoring (server) pg_settings_recovery_min_apply_delay_seconds > 0)
           or (
-            count without (server, application_name, client_addr, slot_name, state) (
+            count without (server, application_name, client_addr, pid, slot_name, state) (
               pg_stat_replication_pg_current_wal_lsn_bytes - pg_stat_replication_pg_wal_lsn_diff
               < pg_stat_replication_pg_current_wal_lsn_bytes offset 5m
               unless on (job, instance) pg_replication_lag_seconds

@@ -62,6 +62,18 @@ tests:
             exp_annotations: { summary: The RAID tank on a is degraded }
       - { eval_time: 10m, alertname: RaidDegraded }
 
+  - name: a degraded pool that loses another disk does not resolve
+    interval: 1m
+    input_series:
+      - { series: 'node_zfs_zpool_state{instance="a", zpool="tank", state="degraded"}', values: 1x6 0x5 }
+      - { series: 'node_zfs_zpool_state{instance="a", zpool="tank", state="unavail"}', values: 0x6 1x5 }
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: RaidDegraded
+        exp_alerts:
+          - exp_labels: { instance: a, device: tank, severity: warning }
+            exp_annotations: { summary: The RAID tank on a is degraded }
+
   - name: a unit fails and is tried again; one has always failed; others have paged as services
     interval: 1m
     input_series:

@@ -117,6 +117,20 @@ tests:
           - exp_labels: { job: old, instance: a, severity: warning }
             exp_annotations: { summary: Replication of PostgreSQL at a is more than five minutes behind }
 
+  - name: without the collector of the lag, version 0.21 names each replica by its pid
+    interval: 1m
+    input_series:
+      - { series: 'pg_stat_replication_pg_current_wal_lsn_bytes{job="j", instance="a", pid="7"}', values: 1000+100x12 }
+      - { series: 'pg_stat_replication_pg_wal_lsn_diff{job="j", instance="a", pid="7"}', values: 900x12 }
+      - { series: 'pg_settings_in_hot_standby{job="j", instance="b"}', values: 1x12 }
+      - { series: 'pg_settings_recovery_min_apply_delay_seconds{job="j", instance="b"}', values: '0x12' }
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: PostgresReplicaBehind
+        exp_alerts:
+          - exp_labels: { job: j, instance: a, severity: warning }
+            exp_annotations: { summary: Replication of PostgreSQL at a is more than five minutes behind }
+
   - name: WAL piles up behind a slot and an archive, but not if the archive works now and then
     interval: 1m
     input_series:

@@ -102,3 +102,45 @@ it.each(servicesWith('dashboard.yml'))('the dashboard of $name has valid queries
     ).toEqual([])
   }
 })
+
+/** Runs a query on series that have one value a minute, and compares its result in the tenth minute. */
+async function expectSamples(expr: string, series: Record<string, string>, samples: Record<string, number>) {
+  const test = {
+    interval: '1m',
+    input_series: Object.entries(series).map(([series, values]) => ({ series, values })),
+    promql_expr_test: [
+      { expr, eval_time: '10m', exp_samples: Object.entries(samples).map(([labels, value]) => ({ labels, value })) },
+    ],
+  }
+  expect(await runUnitTests([], { tests: [test] })).toMatch(/SUCCESS$/)
+}
+
+it('counts restarts also where cAdvisor reports the creation as the start, and no deployments', async () => {
+  const { queries } = serviceFile('cadvisor', 'dashboard.yml').rows[0].panels.find(({ title }) => title === 'Restarted')
+  const query = queries.restarted.replace(/\$__range(_s)?/g, '300').replaceAll('$instance', 'a')
+  const start = (labels: string) => `container_start_time_seconds{instance="a", ${labels}}`
+  const series = {
+    [start('name="crashed", id="/1"')]: '1x7 stale',
+    [start('name="crashed", id="/1", container_label_restartcount="1"')]: '_x8 1x2',
+    [start('name="deployed", id="/2", container_label_restartcount="1"')]: '1x7 stale',
+    [start('name="deployed", id="/3"')]: '_x8 480x2',
+  }
+  await expectSamples(query, series, { '{}': 1 })
+})
+
+it('has one line in the graph of a broken replica of MariaDB, MySQL 8.0 and MySQL 8.4', async () => {
+  const { annotations } = writtenRules('mysql').find(({ alert }) => alert === 'MysqlReplicationBroken')
+  const threads = (word: string, instance: string) => ({
+    [`mysql_slave_status_${word}_io_running{instance="${instance}", master_host="p"}`]: '1x10',
+    [`mysql_slave_status_${word}_sql_running{instance="${instance}", master_host="p"}`]: '0x10',
+  })
+  const series = {
+    ...threads('slave', 'mariadb'),
+    'mysql_global_status_slave_running{instance="mariadb"}': '0x10',
+    'mysql_global_status_slave_running{instance="hidden"}': '0x10',
+    ...threads('slave', '8.0'),
+    ...threads('replica', '8.4'),
+  }
+  const lines = ['mariadb', 'hidden', '8.0', '8.4'].map((instance) => [`{instance="${instance}"}`, 1])
+  await expectSamples(`count by (instance) (${annotations.promhive_graph})`, series, Object.fromEntries(lines))
+})
