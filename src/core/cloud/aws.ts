@@ -225,7 +225,7 @@ export class AwsAccount {
 
     const role = { RoleArn: keys.get('role_arn'), RoleSessionName: keys.get('role_session_name') }
     const tokenFile = keys.get('web_identity_token_file')
-    if (tokenFile !== undefined) return this.#assumeWebRole(api, role, tokenFile)
+    if (tokenFile !== undefined && !keys.has('aws_access_key_id')) return this.#assumeWebRole(api, role, tokenFile)
 
     // A chain of profiles ends at the first source that has keys
     const endsChain = visited.length > 0 && keys.has('aws_access_key_id')

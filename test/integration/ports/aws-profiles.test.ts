@@ -113,11 +113,11 @@ it.each([
   expect(await logIn(`[default]\n${keys('DEFAULT')}\n[profile p]\n${keys('P')}`)).toBe(key)
 })
 
-it('prefers the web identity of a profile to its keys', async () => {
+it('prefers the keys of a profile to its web identity, as the SDK for Go does', async () => {
   const { home, calls, logIn } = await machine()
   writeFileSync(join(home, 'token'), 'token')
   expect(await logIn(`[default]\nrole_arn = A\nweb_identity_token_file = ${home}/token\n${keys('OWN')}`)).toBe('A')
-  expect(calls).toEqual(['AssumeRoleWithWebIdentity'])
+  expect(calls).toEqual(['AssumeRole by OWN'])
 })
 
 it('reads the file again for each login, in the forms that editors save', async () => {
