@@ -49,6 +49,7 @@ import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
 import { AlertAdmission } from './alert-admission.ts'
 import { AlertContinuity, presentLabelsOf, withChangeNote, withRemovalNote } from './alert-continuity.ts'
 import type { ContinuityContext, ResultElement } from './alert-continuity.ts'
+import { shifted, supersedes } from './alert-versions.ts'
 import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type AlertAccount } from './alert-memory.ts'
 import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
@@ -666,36 +667,6 @@ export function seriesOf({ labels, state }: Alert): Labels[] {
     overrideLabels(labels, [metricNameLabel, 'ALERTS', 'alertstate', state]),
     overrideLabels(labels, [metricNameLabel, 'ALERTS_FOR_STATE']),
   ]
-}
-
-/** `beganAtMs` is not among them, because it identifies the incident. */
-const shiftedFields = [
-  'activeAtMs',
-  'seenAtMs',
-  'firedAtMs',
-  'resolvedAtMs',
-  'lastSentAtMs',
-  'validUntilMs',
-  'keepFiringSinceMs',
-] as const
-
-/** A copy of an alert with its times moved. */
-export function shifted(alert: Alert, byMs: number): Alert {
-  const copy = { ...alert, replaced: alert.replaced && shifted(alert.replaced, byMs) }
-  for (const field of shiftedFields) if (copy[field] !== null) copy[field] += byMs
-  copy.renamed &&= { ...copy.renamed, settledMs: copy.renamed.settledMs + byMs }
-  return copy
-}
-
-/** Of two states that different nodes have for an alert, whether the first is the current one. */
-export function supersedes(alert: Alert, other: Alert): boolean {
-  const resolvedAtMs = (version: Alert): number => (version.replaced ?? version).resolvedAtMs ?? -Infinity
-  // A resolution wins if it is later than the last time that the other node saw the alert
-  if (resolvedAtMs(alert) > other.seenAtMs && resolvedAtMs(alert) > resolvedAtMs(other)) return true
-  if (resolvedAtMs(other) > alert.seenAtMs) return false
-  // Otherwise firing wins, because a node that has not heard of the alert begins with a pending one
-  if (alert.state !== other.state && [alert.state, other.state].includes('firing')) return alert.state === 'firing'
-  return alert.seenAtMs > other.seenAtMs
 }
 
 /** Pending alerts are not sent, resolved ones are sent at once, and firing ones are sent again after the delay. */

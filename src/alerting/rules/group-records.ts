@@ -13,7 +13,8 @@ import {
   type RuleAddress,
   type RuleRecord,
 } from '../../../protocols/bus/rule-records.ts'
-import { shifted, type Alert } from './alerting-rule.ts'
+import { shifted } from './alert-versions.ts'
+import type { Alert } from './alerting-rule.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
 import { readExpression } from './expression.ts'
 import type { RuleGroup } from './options.ts'

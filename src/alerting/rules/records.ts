@@ -9,7 +9,7 @@
 // Records are matched to rules by identity. Expression and place only break ties, so a rule keeps its alerts when it is
 // edited or moved. The node that evaluates a rule writes its record. If two nodes do, the higher version wins, and the
 // rule merges the winner into its own alerts. The writer of the losing version adds its firing alerts to the winner
-// (lost-alerts.ts).
+// (alert-versions.ts).
 import {
   packRecord,
   unpackRecord,
@@ -22,7 +22,7 @@ import { finishSteps, type Steps } from '../../core/base/steps.ts'
 import { mergePairs } from '../../core/model/label-changes.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { withoutTargetSettings } from '../../core/model/targets/target-series.ts'
-import { withLostAlerts } from './lost-alerts.ts'
+import { withLostAlerts } from './alert-versions.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 
 export type RecordsDependencies = Readonly<{

@@ -21,7 +21,7 @@ import { isAbout, keyOf, presentNameOf, targetOf, targetsNamed } from './chosen-
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
 import type { Notes } from './notes.ts'
-import { outageAlerts } from './outage-alerts.ts'
+import { outageAlerts, type KeepsLabel } from './outage-alerts.ts'
 import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
 import type { CheckName, ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
@@ -34,6 +34,7 @@ export type Sources = Readonly<{
   exporterSignals: readonly ExporterSignal[]
   /** Those of all nodes. */
   ruleGroups: () => Promise<readonly RuleGroupStatus[]>
+  keepsLabel: KeepsLabel
   samples: (
     matchers: readonly Matcher[],
     startMs: number,
@@ -159,13 +160,13 @@ export class Observer {
   async #read(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
     const nowMs = Math.floor(this.#clock.nowMs())
     const startMs = nowMs - largest(targets.map(resultsRangeMs))
-    const { exporterSignals } = this.#sources
+    const { exporterSignals, keepsLabel } = this.#sources
     const known = this.#sources.targets()
     const [groups, allSeries] = await Promise.all([
       this.#sources.ruleGroups(),
       this.#sources.samples(resultMatchers(targets, exporterSignals), startMs, nowMs),
     ])
-    const alertOf = outageAlerts(groups, exporterSignals)
+    const alertOf = outageAlerts(groups, exporterSignals, keepsLabel)
     const seriesByInstance = Map.groupBy(allSeries, ({ labels }) => labelValue(labels, 'instance'))
 
     const statuses = new Map<string, CheckStatus>()

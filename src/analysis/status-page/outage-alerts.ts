@@ -5,8 +5,6 @@
 import type { AlertStatus, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
 import { labelPairs, labelValue, mergeLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
-import { keepsLabel } from '../../promql/kept-labels.ts'
-import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
 import { teamOf } from '../availability/targets.ts'
@@ -26,12 +24,16 @@ export type AlertSearch = Readonly<{
   targetLabels?: Labels | undefined
 }>
 
+/** Whether a result of the query lacks the label only if its series does. */
+export type KeepsLabel = (query: string, label: string) => boolean
+
 type AlertingRule = Extract<RuleStatus, { kind: 'alerting' }>
 type OutageAlert = Readonly<{ rule: AlertingRule; alert: AlertStatus; labels: Labels; seriesLabels: Labels }>
 
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
   signals: readonly ExporterSignal[],
+  keepsLabel: KeepsLabel,
 ): (search: AlertSearch) => AlertState | undefined {
   const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
@@ -53,7 +55,9 @@ export function outageAlerts(
       // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
       return alertNames.includes(rule.name) && (targetLabels === undefined || !contradict(seriesLabels, targetLabels))
     })
-    const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) => ownerOf(candidate, search))
+    const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) =>
+      ownerOf(candidate, search, keepsLabel),
+    )
     if (own.some(isFiring)) return 'firing'
     if (ambiguous.some(isFiring)) return 'ambiguous'
     // The alert of a rule that fails would stay pending for ever
@@ -82,7 +86,11 @@ const contradict = (seriesLabels: Labels, targetLabels: Labels): boolean =>
     ([name, value]) => ![value, ''].includes(labelValue(seriesLabels, name)),
   )
 
-function ownerOf({ rule, seriesLabels }: OutageAlert, { name, namesakes }: AlertSearch): 'own' | 'other' | 'ambiguous' {
+function ownerOf(
+  { rule, seriesLabels }: OutageAlert,
+  { name, namesakes }: AlertSearch,
+  keepsLabel: KeepsLabel,
+): 'own' | 'other' | 'ambiguous' {
   const { lacking = [], present = [] } = Object.groupBy(name.distinctions, (distinction) =>
     labelValue(seriesLabels, distinction.name) === '' ? 'lacking' : 'present',
   )
@@ -90,8 +98,7 @@ function ownerOf({ rule, seriesLabels }: OutageAlert, { name, namesakes }: Alert
   if (lacking.length === 0) return 'own'
 
   const fitting = namesakes.filter((labels) => isAbout({ ...name, distinctions: present }, labels))
-  const { expr } = parseExpr(rule.query, allFeatures)
-  const isDropped = expr === null || lacking.some((distinction) => !keepsLabel(expr, distinction.name))
+  const isDropped = lacking.some((distinction) => !keepsLabel(rule.query, distinction.name))
   if (isDropped) return fitting.every((labels) => isAbout(name, labels)) ? 'own' : 'ambiguous'
 
   if (lacking.every(({ value }) => value === '')) return 'own'

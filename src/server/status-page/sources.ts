@@ -1,5 +1,6 @@
 // Adapts the server's targets, rules and samples to what the status page reads.
 import type { ReportedKind } from '../../../protocols/http/availability/reports.ts'
+import { readExpression } from '../../alerting/rules/expression.ts'
 import { kindOfCheck } from '../../analysis/availability/kinds.ts'
 import type { Sources } from '../../analysis/status-page/observer.ts'
 import { Cancel } from '../../core/base/cancel.ts'
@@ -7,6 +8,8 @@ import { labelValue } from '../../core/model/labels.ts'
 import { isProbeUrl } from '../../core/model/net/url.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { checkLabel, kindOfAddress } from '../../ingest/checks/definition.ts'
+import { keepsLabel } from '../../promql/kept-labels.ts'
+import { allFeatures } from '../../promql/parse/parse.ts'
 import { exporterSignals } from '../availability/exporter-signals.ts'
 import type { StatusPageDependencies } from './dependencies.ts'
 
@@ -25,6 +28,7 @@ export function sourcesOf({ roles, backend: { rules, series }, maintenance }: St
     kindOf,
     exporterSignals: exporterSignals(),
     ruleGroups: () => rules.groups(),
+    keepsLabel: (query, label) => keepsLabel(readExpression(query, allFeatures).expr, label),
     samples(matchers, startMs, endMs) {
       const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true, partialResponse: true }
       return series.reserving(new Cancel(), 'show fewer checks', (reservation) => series.samples(query, reservation))

@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest'
 import { outageAlertNames } from '../../../../src/analysis/availability/maintenance/coverage.ts'
 import { outageAlerts } from '../../../../src/analysis/status-page/outage-alerts.ts'
+import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
+
+const { keepsLabel } = sourcesOf({ backend: {} })
 
 it.each([
   ['SiteDown', {}, {}, 'firing'],
@@ -35,6 +38,7 @@ function firing(query: string, ofSeries: string, ofRule: string | null) {
   return outageAlerts(
     [{ rules: [{ kind: 'alerting', name: 'TargetDown', query, labels, annotations: [], alerts }] }],
     [],
+    keepsLabel,
   )
 }
 
