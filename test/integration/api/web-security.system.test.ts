@@ -204,7 +204,9 @@ describe('users', () => {
         expect((await fetch(`${url}/-/healthy`, basic('alice', 'old'))).status).toBe(401)
         expect((await fetch(`${url}/-/healthy`, basic('alice', 'new'))).status).toBe(200)
         files.change(null)
-        expect((await fetch(`${url}/-/healthy`, basic('alice', 'new'))).status).toBe(500)
+        const refusal = await fetch(`${url}/-/healthy`, basic('alice', 'new'))
+        expect(refusal.status).toBe(500)
+        expect(await refusal.text()).toMatch(/--web\.config\.file is invalid.*log.*Correct the file/)
       },
     )
   })

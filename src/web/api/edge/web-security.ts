@@ -195,6 +195,11 @@ const nobodyHash = '$2y$10$QOauhQNbBCuQDKes6eFzPeMqBSjb7Mr5DUmpZ/VcEd00UAV/LDeSi
 /** The maximum number of waiting password checks, so that a flood of wrong passwords does not accumulate. */
 const waitingMax = 64
 
+/** The caller is unknown, so the text quotes nothing of the file, which has the hashes of passwords. */
+const invalidFileText =
+  'cannot serve any request: the file of --web.config.file is invalid or unreadable. The log of the server says why. ' +
+  'Correct the file; no restart is needed'
+
 /** Checks every request before it reaches the routes. */
 export class WebGuard {
   readonly #file: WebConfigFile | null
@@ -237,7 +242,7 @@ export class WebGuard {
       options = this.#file.current()
     } catch (thrown) {
       this.#logger.error({ err: messageOf(thrown) }, 'Unable to parse configuration')
-      return plainError(500, 'Internal Server Error')
+      return plainError(500, invalidFileText)
     }
     this.#users = options.users
     if (!this.#takeToken(options)) return plainError(429, 'Too Many Requests')
