@@ -14,6 +14,7 @@
 // A record that stays pending would be easier to find, but one edit would end the schedule or mute for years.
 import { count, object, text, withDefault } from '../../src/core/base/shape.ts'
 import { equals, type Matcher } from '../../src/core/model/matcher.ts'
+import { scheduleMarkerLabel } from '../http/schedules.ts'
 import type { Silence } from './silence.ts'
 
 export type Timing = Readonly<{
@@ -48,7 +49,7 @@ const commentShape = object({
 })
 
 /** A matcher that no alert passes. */
-export const markerOf = (scheduleId: string): Matcher => equals('promhive_schedule', scheduleId)
+export const markerOf = (scheduleId: string): Matcher => equals(scheduleMarkerLabel, scheduleId)
 
 export function recordOf(schedule: Schedule): Silence {
   const { id, matchers, createdBy, annotations, cron, durationMs, timezone, comment, createdAtMs } = schedule

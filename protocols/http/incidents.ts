@@ -76,6 +76,9 @@ export type ListedIncident = Readonly<{
   /** Who acknowledged it last; null if nobody did. */
   acknowledgedBy: string | null
   wasSilenced: boolean
+  /** When the last of its silences, and of its acknowledgements, has ended or will end. Missing if it had none. */
+  silencedUntilMs?: number
+  acknowledgedUntilMs?: number
 }>
 
 export type IncidentList = Readonly<{

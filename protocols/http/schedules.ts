@@ -15,6 +15,9 @@ export const schedulePath = (id: string): string => `${schedulesPath}/${id}`
 /** POST skips one window. */
 export const scheduleSkipPath = (id: string): string => `${schedulePath(id)}/skip`
 
+/** A matcher with this label and a schedule's id passes no alert. */
+export const scheduleMarkerLabel = 'promhive_schedule'
+
 /** When a schedule mutes. */
 export type Recurrence = Readonly<{
   /** When windows start: five fields, such as `0 2 * * SUN`. */

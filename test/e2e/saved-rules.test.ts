@@ -215,6 +215,23 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     ])
   })
 
+  it('deletes one rule of the version that is named, and with the last one its group', async () => {
+    const remove = (token, index, tag) =>
+      send(token, 'DELETE', `/api/promhive/saved_rules/n/pair?index=${index}`, null, tag && { 'If-Match': tag })
+    const { tag } = await ruler('shop', 'POST', '/n', groupOf('pair', 2))
+    expect((await remove('shop', 0, null)).status).toBe(400)
+    expect((await remove('shop', 2, tag)).status).toBe(404)
+    expect((await remove('bank', 0, tag)).status).toBe(404)
+    expect((await remove('reader', 0, tag)).status).toBe(403)
+
+    const { version } = JSON.parse((await remove('shop', 0, tag)).text).data
+    expect((await remove('shop', 0, tag)).status).toBe(412)
+    const ruleNames = async () => parse((await ruler('shop', 'GET', '/n/pair')).text).rules?.map(({ alert }) => alert)
+    await expect.poll(ruleNames).toEqual(['A1'])
+    await remove('shop', 0, `"${version}"`)
+    await expect.poll(async () => (await ruler('shop', 'GET', '/n/pair')).status).toBe(404)
+  })
+
   it('runs a group of no tenant on all series', async () => {
     await ruler('admin', 'POST', '/all', '{name: g, rules: [{record: customers, expr: count(revenue)}]}')
     await until('it has run', async () => (await query('customers==2')).length === 1, 60_000)

@@ -62,7 +62,7 @@ async function untilData(url: string, isExpected: (data: Exchange['response']) =
 }
 
 async function status(ask: Ask): Promise<void> {
-  for (const name of ['alert_counts', 'limits', 'history', 'monitors', 'caller', 'flag_defaults'])
+  for (const name of ['alert_counts', 'pending_silences', 'limits', 'history', 'monitors', 'caller', 'flag_defaults'])
     await ask(`GET /api/promhive/${name}`)
   await ask('GET /api/promhive/limits', {}, { headers: { 'X-Scope-OrgID': 'shop' } })
   await ask('GET /api/v1/targets/overview')
@@ -193,6 +193,10 @@ async function savedRules(ask: Ask): Promise<void> {
   await ask('GET /api/promhive/saved_rules')
   await ask('GET /api/promhive/saved_rules/{namespace}/{group}', group, { headers })
   await ask('GET /api/promhive/saved_rules/{namespace}/{group}', { ...group, version }, { headers })
+  const second = { ...upload, body: stringify({ name: 'queues', rules: [{ ...exampleRule, alert: 'QueueStuck' }] }) }
+  const added = (await ask('POST /api/promhive/saved_rules/{namespace}', { namespace: 'orders' }, second)).data
+  const condition = { headers: { ...headers, 'If-Match': `"${added.version}"` } }
+  await ask('DELETE /api/promhive/saved_rules/{namespace}/{group}', { ...group, index: '1' }, condition)
   await ask('GET /api/promhive/saved_documents')
   await ask('DELETE /api/promhive/saved_documents', { tenant: 'shop' })
 }

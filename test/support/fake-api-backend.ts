@@ -212,6 +212,7 @@ export class FakeBackend implements ApiBackend {
         },
       ]),
   }
+  readonly silencesOfAlerts: ApiBackend['silencesOfAlerts'] = (alerts) => alerts.map(() => [])
   readonly changedTargets: ApiBackend['changedTargets'] = async () => ({ removed: [], renames: [] })
 
   readonly targets: ApiBackend['targets'] = {

@@ -11,6 +11,7 @@ import type {
   ListedIncident,
 } from '../../../protocols/http/incidents.ts'
 import { isRelated } from '../../../protocols/http/targets/target-events.ts'
+import { largest } from '../../core/base/extremes.ts'
 import { labelsToObject } from '../../core/model/labels.ts'
 import type { Scope } from '../../core/model/scope.ts'
 import { failedReceiversOf, hashOfTexts, hasSameCause, isPage, printIncidentId, receiversOf } from './incident.ts'
@@ -31,6 +32,8 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
   const acknowledged = events.findLast((event): event is SilenceEvent => event.kind === 'acknowledged')
   const dataEnd = dataEndOf(record, scope)
   const failedReceivers = failedReceiversOf(record)
+  const silencedUntilMs = lastEndMs(events, 'silenced')
+  const acknowledgedUntilMs = lastEndMs(events, 'acknowledged')
 
   return {
     id: printIncidentId(hashOfTexts(labels), record.startMs),
@@ -50,7 +53,25 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
     ...(failedReceivers.length > 0 && { failedReceivers }),
     acknowledgedBy: acknowledged === undefined ? null : visibleTexts(acknowledged, scope).name,
     wasSilenced: events.some(({ kind }) => kind === 'silenced'),
+    ...(silencedUntilMs !== null && { silencedUntilMs }),
+    ...(acknowledgedUntilMs !== null && { acknowledgedUntilMs }),
   }
+}
+
+/** The record has an event for each version of a silence. Returns these by silence. */
+const versionsBySilence = (events: readonly RecordedEvent[]): Map<string, SilenceEvent[]> =>
+  Map.groupBy(
+    events.filter((event) => 'silenceId' in event),
+    ({ silenceId }) => silenceId,
+  )
+
+const lastVersion = (versions: readonly SilenceEvent[]): SilenceEvent =>
+  versions.reduce((a, b) => (b.updatedMs > a.updatedMs ? b : a))
+
+/** The latest end of the silences of a kind; null if there are none. */
+function lastEndMs(events: readonly RecordedEvent[], kind: SilenceEvent['kind']): number | null {
+  const silences = Array.from(versionsBySilence(events).values(), lastVersion).filter((last) => last.kind === kind)
+  return silences.length === 0 ? null : largest(silences.map(({ untilMs }) => untilMs))
 }
 
 /**
@@ -121,17 +142,12 @@ function timelineEvents(event: RecordedEvent, scope: Scope | null): IncidentEven
 }
 
 /**
- * The timeline events for silences. The record has an event for each version of a silence; the last has its end.
+ * The timeline events for silences.
  * `timelineEndMs` is the end of the incident, or the present if it is active.
  */
 function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, timelineEndMs: number): IncidentEvent[] {
-  const bySilence = Map.groupBy(
-    events.filter((event) => 'silenceId' in event),
-    ({ silenceId }) => silenceId,
-  )
-
-  return [...bySilence].flatMap(([silenceId, versions]): IncidentEvent[] => {
-    const last = versions.reduce((a, b) => (b.updatedMs > a.updatedMs ? b : a))
+  return [...versionsBySilence(events)].flatMap(([silenceId, versions]): IncidentEvent[] => {
+    const last = lastVersion(versions)
     const { atMs } = versions[0]!
     const { untilMs } = last
     const { name, note } = visibleTexts(last, scope)

@@ -1,5 +1,5 @@
-// Changes one item of a list in a YAML text, and keeps the comments of the others.
-import { isAlias, isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml'
+// Changes or removes one item of a list in a YAML text, and keeps the comments of the others.
+import { isAlias, isMap, isNode, isScalar, isSeq, parseDocument, visit, type Document, type YAMLMap } from 'yaml'
 import type { Steps } from '../base/steps.ts'
 import { strictYaml } from './go-dialect.ts'
 import { listItems } from './list-items.ts'
@@ -47,6 +47,25 @@ export function* withListItem(
   return isIntact ? result : editWholeDocument(text, key, index, source, changedPaths)
 }
 
+/**
+ * Removes an item of the list `key`, with the comment lines directly above it. Null if there is no such item, or if it
+ * has an anchor that others use.
+ */
+export function* withoutListItem(text: string, key: string, index: number): Steps<string | null> {
+  const strict = yield* strictYaml(text)
+  const item = (yield* listItems(strict, key))[index]
+  if (item === undefined) {
+    const document = parseDocument(text, { schema: 'failsafe' })
+    return isSeq(document.get(key)) && document.deleteIn([key, index]) ? printed(document) : null
+  }
+
+  const linesBefore = text.slice(0, strict.originalAt(item.start)).split(/(?<=\n)/)
+  // A line that is indented further may be the end of a block scalar
+  const ownComment = `${' '.repeat(item.column)}#`
+  while (linesBefore.at(-1)!.startsWith(ownComment)) linesBefore.pop()
+  return linesBefore.join('') + text.slice(strict.originalAt(item.end))
+}
+
 /** Removes the empty lines at the end, unless a block scalar has a `+` in its header: they may then be its value. */
 function withoutTrailingEmptyLines(lines: string): string {
   const keepsFinalLineEnds = /[|>]\d?\+/.test(lines)
@@ -77,6 +96,10 @@ function editWholeDocument(
     list.items[index] = item
   }
 
+  return printed(document)
+}
+
+function printed(document: Document): string | null {
   try {
     return document.toString({ lineWidth: 0 })
   } catch {

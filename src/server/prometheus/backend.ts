@@ -40,6 +40,7 @@ import { objectivesBackend } from '../availability/objectives.ts'
 import { maintenanceBackend, type MaintenanceDependencies } from '../maintenance/backend.ts'
 import type { AvailabilityRetention } from '../storage/availability-retention.ts'
 import { withExtension } from '../../core/model/retention/extension.ts'
+import { silencesOfAlerts, type AlertSilencesDependencies } from './alert-silences.ts'
 import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
@@ -48,6 +49,7 @@ export type BackendDependencies = ReadDependencies &
   StatusDependencies &
   BacktestDependencies &
   RulerDependencies &
+  AlertSilencesDependencies &
   IncidentDependencies &
   MaintenanceDependencies &
   AvailabilityDependencies &
@@ -128,6 +130,7 @@ export function apiBackend(deps: BackendDependencies): ServerBackend {
     targetEditing: targetEditingBackend(deps),
     changedTargets: () => listChangedTargets(deps, series),
     rules: rulesBackend(deps),
+    silencesOfAlerts: (alerts) => silencesOfAlerts(deps, alerts),
     ruler: rulerBackend(deps),
     documents: deps.documents,
     backtests: backtestBackend(deps),

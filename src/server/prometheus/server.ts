@@ -670,6 +670,7 @@ export class Server {
       useRecorder: () => requireOpened(this.#opened).useRecorder,
       cluster: member?.backend(request, () => this.#setupWarnings) ?? null,
       alertmanager: this.#shownAlertmanager(),
+      matchingSilences: (labels) => this.#deps.alertmanager?.silences()?.matching(labels) ?? [],
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
       alertmanagerConnections: () => requireOpened(this.#opened).roles.alertmanagerConnections(),
       otlp: this.#otlp,

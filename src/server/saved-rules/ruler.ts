@@ -13,7 +13,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { DumpMap, printYamlSteps, type Dump } from '../../core/schema/dump.ts'
 import { printProblem } from '../../core/schema/problem.ts'
-import { withListItem } from '../../core/yaml/list-edit.ts'
+import { withListItem, withoutListItem } from '../../core/yaml/list-edit.ts'
 import type { Loaded } from '../../config/loaded.ts'
 import { changedFields } from './rule-changes.ts'
 import { countRules, limitProblem, noRuleLimit, tenantOf } from './rule-limits.ts'
@@ -126,6 +126,18 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
       const version = await saveAndApply(change, name, edit)
       return { name, version, index }
     },
+    removeRule: (change, name, index) =>
+      saveAndApply(change, name, async (currentText) => {
+        const { rules, objectives } = (await parse(deps, change, currentText!)).group
+        const ruleCount = rules.filter(({ origin }) => origin === undefined).length
+        if (index >= ruleCount) throw new PromhiveError('NOT_FOUND', `cannot delete rule ${index}: it does not exist`)
+        if (ruleCount === 1 && objectives === undefined) return null
+
+        const newText = await groups.inSlices(withoutListItem(currentText!, 'rules', index))
+        if (newText === null)
+          throw refusal('this rule cannot be deleted alone, because of YAML anchors. Edit the whole group')
+        return parse(deps, change, newText)
+      }),
     remove: async (change, name) => void (await saveAndApply(change, name, async () => null)),
   }
 }

@@ -3,11 +3,12 @@
 import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
+import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
 import type { AlertCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { labelValue, metricNameLabel } from '../../../core/model/labels.ts'
+import { labelsToObject, labelValue, metricNameLabel } from '../../../core/model/labels.ts'
 import { equals } from '../../../core/model/matcher.ts'
 import { success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
@@ -23,6 +24,8 @@ import { timeText } from './time-text.ts'
 /** The number of severities that are counted separately; alerts with further ones are counted as if they had none. */
 const severitiesMax = 50
 const noSeverity = ''
+/** The silences of further pending alerts are not looked up, because that would hold up the main thread. */
+const pendingAlertsMax = 5_000
 /** A filter without conditions. */
 const allTargets = {}
 
@@ -60,6 +63,18 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         const alertCounts = countAlerts(options.agent ? [] : await rules.groups(warnings, { onlyAlerts: true }))
         const data: AlertCounts = { ...alertCounts, targetsDown, sitesDown: await sitesDownPromise, nodesSilent }
         return success(data, [...warnings])
+      },
+    },
+    {
+      ...serverApiDefaults,
+      methods: ['GET'],
+      path: `/${pendingSilencesPath}`,
+      right: 'read',
+      forTenants: true,
+      handler: async () => {
+        const warnings = new Set<string>()
+        const groups = await rules.groups(warnings, { onlyAlerts: true })
+        return success(silencedPendingAlerts(groups, backend), [...warnings])
       },
     },
     {
@@ -197,3 +212,14 @@ const queryData = ({ id, query, startedMs, tookMs, client }: KnownQuery): QueryO
   tookMs,
   client,
 })
+
+function silencedPendingAlerts(groups: readonly RuleGroupStatus[], backend: ApiBackend): SilencedPendingAlert[] {
+  const pending = groups
+    .flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === 'alerting' ? rule.alerts : [])))
+    .filter(({ state }) => state === 'pending')
+    .slice(0, pendingAlertsMax)
+    .map(({ labels }) => labels)
+  return backend
+    .silencesOfAlerts(pending)
+    .flatMap((silencedBy, i) => (silencedBy.length === 0 ? [] : [{ labels: labelsToObject(pending[i]!), silencedBy }]))
+}

@@ -7,6 +7,7 @@ import type { WrittenMetadata } from '../../../../protocols/remote/written-metad
 import type { DeltaForwarder, WriteForwarder } from '../../../ingest/receiver/forwarder.ts'
 import type { PairOptions } from '../../../ingest/ha-pairs/election/pair-appender.ts'
 import type { Appender } from '../../../core/model/appender.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import type { AssetsBackend } from '../edge/web-application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'
 import type { Handler, Route } from '../edge/routes.ts'
@@ -52,6 +53,8 @@ export interface ApiBackend {
   /** Adds, changes and removes machines and checks. */
   readonly targetEditing: TargetEditingBackend
   readonly changedTargets: () => Promise<ChangedTargets>
+  /** For each alert of a rule, the ids of the active silences that would mute it in the embedded Alertmanager. */
+  readonly silencesOfAlerts: (alerts: readonly Labels[]) => readonly (readonly string[])[]
   readonly rules: RulesBackend
   /** The rule groups that users save through the API. */
   readonly ruler: RulerBackend

@@ -62,6 +62,21 @@ export const savedRules: ApiTopic = {
       response: { ...data(versions), 'application/yaml': text },
     },
     {
+      methods: ['DELETE'],
+      path: '/api/promhive/saved_rules/:namespace/:group',
+      right: 'configure',
+      needs: configApi,
+      summary: 'Delete one rule',
+      description: 'A group that has nothing else is deleted too.',
+      parameters: [
+        ruleNamespace,
+        inPath('group', 'The name of the group.'),
+        required('index', 'The position of the rule, from 0.', integer),
+        { ...ifMatch, required: true },
+      ],
+      response: data(record({ version: text })),
+    },
+    {
       methods: ['GET'],
       path: '/api/promhive/saved_documents',
       right: 'admin',

@@ -20,6 +20,14 @@ export const status: ApiTopic = {
     },
     {
       methods: ['GET'],
+      path: '/api/promhive/pending_silences',
+      right: 'read',
+      summary: 'List pending alerts that are silenced',
+      description: 'Compares the first 5,000 pending alerts with the active silences of the embedded Alertmanager.',
+      response: data(listOf(typeNamed('SilencedPendingAlert'))),
+    },
+    {
+      methods: ['GET'],
       path: '/api/promhive/limits',
       right: 'read',
       summary: 'Show memory and series limits',

@@ -37,6 +37,11 @@ export interface RulerBackend {
    * position `replaced`, or is appended if `replaced` is null.
    */
   saveRule(change: GroupChange, text: string, replaced: number | null): Promise<SavedGroup & SavedRuleData>
+  /**
+   * Removes the rule at a position, and a group that has nothing else. `change` must name a version. Returns the new
+   * version; '' if the group is gone.
+   */
+  removeRule(change: GroupChange, name: string, index: number): Promise<string>
   remove(change: GroupChange, name: string): Promise<void>
 }
 
@@ -82,6 +87,7 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
     ]),
     route('POST', `${savedRulesPath}/:namespace`, saveRule),
     route('GET', `${savedRulesPath}/:namespace/:group`, getVersions),
+    route('DELETE', `${savedRulesPath}/:namespace/:group`, deleteRule),
     {
       ...routeDefaults,
       methods: ['GET'],
@@ -143,20 +149,30 @@ const saveGroup: Handle = async (ruler, request) => {
   return { ...acceptedResponse, headers: { ETag: `"${version}"` } }
 }
 
+/** The parameter `index`. A position is only meaningful in one version of the group, so `If-Match: *` is not enough. */
+function readIndex({ form }: ApiRequest, { expected }: GroupChange): number {
+  const namesVersion = typeof expected === 'string' && expected !== '*'
+  if (/^\d+$/.test(form.first('index')) && namesVersion) return Number(form.first('index'))
+  throw badRequest('index must be the position of a rule in the version that If-Match names')
+}
+
 const saveRule: Handle = async (ruler, request) => {
   const change = requestedChange(request)
-  const indexText = request.form.first('index')
-  const replacesRule = indexText !== ''
-  // A position is only meaningful in one version of the group, so `If-Match: *` is not enough
-  const namesVersion = typeof change.expected === 'string' && change.expected !== '*'
-  const isValidIndex = /^\d+$/.test(indexText) && namesVersion
-  if (replacesRule && !isValidIndex)
-    throw badRequest('index must be the position of a rule in the version that If-Match names')
-
-  const replacedIndex = replacesRule ? Number(indexText) : null
+  const replacedIndex = request.form.first('index') === '' ? null : readIndex(request, change)
   const { name, version, index } = await ruler.saveRule(change, await readGroupYaml(request), replacedIndex)
   Object.assign(request.audited, { group: name, version })
   return success({ version, index } satisfies SavedRuleData)
+}
+
+const deleteRule: Handle = async (ruler, request) => {
+  const address = addressOf(request)
+  const change = requestedChange(request)
+  const index = readIndex(request, change)
+  if (ruler.source(address) === null) return groupNotFound
+
+  const version = await ruler.removeRule(change, address.name, index)
+  Object.assign(request.audited, { group: address.name, version })
+  return success({ version })
 }
 
 const deleteGroup: Handle = async (ruler, request) => {
