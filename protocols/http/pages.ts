@@ -4,8 +4,8 @@
 export type Page = Readonly<{
   title: string
   /**
-   * The heading under which the navigation links to the page; '' for a link without a heading. If this is absent, the
-   * navigation has no link to the page.
+   * The heading under which the navigation links to the page, below "More". '' is for the few pages of everyday use,
+   * whose links are always shown. If this is absent, the navigation has no link to the page.
    */
   group?: '' | 'Metrics' | 'Alerting' | 'Scraping' | 'Server'
   /** The key of the parent page, whose link is highlighted while this one is open. */
@@ -25,26 +25,26 @@ export type Pages = Readonly<Record<string, Page>>
 export const pagesOfPrometheus: Pages = {
   overview: { title: 'Overview', group: '', needs: 'samples' },
   availability: { title: 'Availability', group: '', needs: 'samples' },
-  dashboards: { title: 'Dashboards', group: 'Metrics', needs: 'samples' },
+  dashboards: { title: 'Dashboards', group: '', needs: 'samples' },
   dashboard: { title: 'Dashboard', of: 'dashboards', needs: 'samples' },
   explore: { title: 'Explore', group: 'Metrics', needs: 'samples' },
   changes: { title: 'What changed', of: 'explore', needs: 'samples' },
   query: { title: 'Query', group: 'Metrics', needs: 'samples' },
-  alerts: { title: 'Alerts', group: 'Alerting', needs: 'samples' },
+  alerts: { title: 'Alerts', group: '', needs: 'samples' },
   alert: { title: 'Alert', of: 'alerts', needs: 'samples' },
-  incidents: { title: 'Incidents', group: 'Alerting', needs: 'samples' },
+  incidents: { title: 'Incidents', group: '', needs: 'samples' },
   incident: { title: 'Incident', of: 'incidents', needs: 'samples' },
   notifications: { title: 'Notifications', group: 'Alerting', needs: 'alertmanager' },
-  silences: { title: 'Silences', group: 'Alerting', needs: 'alertmanager' },
+  silences: { title: 'Silences', group: '', needs: 'alertmanager' },
   'status-page': { title: 'Status page', group: 'Alerting', needs: 'samples', wholeServer: true },
   rules: { title: 'Rules', group: 'Alerting', needs: 'samples' },
   'rule-group': { title: 'Rule group', of: 'rules', needs: 'samples' },
   draft: { title: 'Backtest', group: 'Alerting', needs: 'samples' },
   routes: { title: 'Routes', group: 'Alerting', needs: 'saved routes' },
-  targets: { title: 'Targets', group: 'Scraping' },
+  targets: { title: 'Targets', group: '' },
   'service-discovery': { title: 'Discovery', group: 'Scraping' },
   monitors: { title: 'Monitors', group: 'Scraping', needs: 'monitors', wholeServer: true },
-  cluster: { title: 'Hive', group: 'Server', needs: 'hive', wholeServer: true },
+  cluster: { title: 'Hive', group: '', needs: 'hive', wholeServer: true },
   status: { title: 'Status', group: 'Server', wholeServer: true },
   'tsdb-status': { title: 'Storage', group: 'Server', needs: 'samples' },
   history: { title: 'History', group: 'Server', needs: 'history', wholeServer: true },

@@ -223,6 +223,7 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
       expect(server.log).toMatch(new RegExp(`level=WARN .*${warning}`))
       await page.getByText(new RegExp(warning)).waitFor()
     }
+    await page.getByRole('button', { name: 'More', exact: true }).click()
     await page.getByRole('link', { name: 'Notifications' }).waitFor()
     await page.getByRole('link', { name: 'Silences' }).click()
     await page.getByText('maintenance').waitFor()

@@ -35,7 +35,11 @@ const ofHeader = /v1\/notifications|promhive\/notices|alert_counts|status\/flags
 /** A request without its times and ranges, and without the list of metrics that have grown. */
 const idOf = (request) => request.url().replace(/\d{10,}(\.\d+)?|%5B\d+s%5D|step=\d+|(?<=cardinality\/use).*/g, '')
 const refuse = (route, status) => route.fulfill({ status, contentType: 'text/plain', body: 'The disk has failed.' })
-const signs = { hang: /Loading …|running …|slow to respond/i, 500: /The disk has failed/, 401: /asks for a user/ }
+const signs = {
+  hang: /Loading …|running …|slow to respond/i,
+  500: /The disk has failed/,
+  401: /no longer accepts your login/,
+}
 
 describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`, { timeout: 600_000 }, () => {
   const ends = []
@@ -392,6 +396,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   async function expectNoFailures(url, ...hidden) {
     await page.goto(`${url}/targets`)
     await loaded()
+    for (const more of await page.getByRole('button', { name: 'More', exact: true, expanded: false }).all())
+      await more.click()
     const links = await page
       .locator('nav a:not([data-state])')
       .evaluateAll((all) => all.map((one) => one.getAttribute('href')))

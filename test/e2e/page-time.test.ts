@@ -2,7 +2,7 @@
 // and is undone.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { eventually, expectAccessible, startBrowser } from '../support/browser.ts'
+import { eventually, followSidebarLink, expectAccessible, startBrowser } from '../support/browser.ts'
 import { missingPrograms } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
@@ -214,13 +214,12 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
   })
 
   it('takes a chosen range to other pages, unless their link has one', async () => {
-    const go = (name: string) => page.getByRole('navigation').getByRole('link', { name, exact: true }).click()
     await open()
     await choose('Last 3 hours')
     await page.getByRole('link', { name: 'Draft an alert' }).click()
     await page.waitForURL(/draft.*from=now-3h/)
     await choose('Yesterday')
-    await go('Query')
+    await followSidebarLink(page, 'Query')
     await page.waitForURL(/g0\.from=now-1d/)
     await page.getByRole('tab', { name: 'Graph' }).click()
     await expectShown('Yesterday')
@@ -240,7 +239,7 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
     await expectShown('Last 2 days', 'Last hour')
     // The range that the other panel has kept was not chosen
     await page.getByText('step 15 s').waitFor()
-    await page.getByRole('navigation').getByRole('link', { name: 'Explore' }).click()
+    await followSidebarLink(page, 'Explore')
     await page.waitForURL(/explore\?from=now-2d/)
   })
 

@@ -15,10 +15,13 @@ describe.skipIf(missing !== '')(`pages of alerts with several users ${missing}`,
       alert,
       expr: 'label_replace(vector(1), "team", "shop", "", "")',
     }))
-    const grants = tenants.map((name) => ({ tokens: [name], may: ['read', 'silence'], scope: [name] }))
+    const grants = [
+      ...tenants.map((name) => ({ tokens: [name], may: ['read', 'silence'], scope: [name] })),
+      { tokens: ['viewer'], may: ['read'] },
+    ]
     browser = await startBrowser()
     guarded = await startGuarded({
-      access: { scope_label: 'team', tokens: tenants.map(tokenLine), grants },
+      access: { scope_label: 'team', tokens: [...tenants, 'viewer'].map(tokenLine), grants },
       config: JSON.stringify({ rule_files: ['rules.yml'] }),
       files: { 'rules.yml': JSON.stringify({ groups: [{ name: 'shared', interval: '1s', rules }] }) },
     })
@@ -50,6 +53,21 @@ describe.skipIf(missing !== '')(`pages of alerts with several users ${missing}`,
   ])('do not tell a tenant without alerts that there are no rules: %s', async (path, text) => {
     const page = await open('bank', path)
     await eventually(() => page.innerText('main')).toContain(text)
+  })
+
+  it('tell a viewer who follows a link to a new silence which right is missing', async () => {
+    const page = await open('viewer', 'silences?new=1')
+    await eventually(() => page.innerText('main')).toContain('your account lacks the right silence')
+  })
+
+  it('do not tell a user whose login is gone of an outage', async () => {
+    const page = await open('viewer', 'alerts')
+    await page.getByText('Watched').waitFor()
+    await page.waitForLoadState('networkidle')
+    await page.setExtraHTTPHeaders(bearer('removed'))
+    await page.clock.fastForward(10_000)
+    await eventually(() => page.innerText('body')).toContain('no longer accepts your login')
+    expect(await page.innerText('body')).not.toMatch(/responded|cannot be reached/)
   })
 
   it('show an acknowledgement of another user before the next poll of silences', async () => {

@@ -78,13 +78,14 @@ describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout
     await page.locator('header').getByText('dora@example.org').waitFor()
     await page.locator('main').getByText('shop').first().waitFor()
     expect(await page.locator('body').innerText()).not.toContain('bank')
+    await page.getByRole('button', { name: 'More', exact: true }).click()
     const linksOf = (name) =>
       page.getByRole('navigation').getByRole('group', { name }).getByRole('link').allInnerTexts()
     // Some links appear only when the server's flags have been loaded
     const pages = () => Promise.all(['Alerting', 'Scraping', 'Server'].map(linksOf))
     await eventually(async () => (await pages()).map((names) => names.map((name) => name.trim()))).toEqual([
-      ['Alerts', 'Incidents', 'Notifications', 'Silences', 'Rules', 'Backtest'],
-      ['Targets', 'Discovery'],
+      ['Notifications', 'Rules', 'Backtest'],
+      ['Discovery'],
       ['Storage', 'Alertmanagers', 'Manual'],
     ])
 

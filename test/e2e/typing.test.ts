@@ -214,7 +214,10 @@ describe.skipIf(missing !== '')(
       await page.getByText('Every Wed, Sun at 02:00 for 3h').waitFor()
       expect(await schedules()).toMatchObject([{ cron: '0 2 * * WED,SUN', timezone: 'Asia/Tokyo', comment: 'backup' }])
 
-      await page.getByRole('button', { name: /^Skip/ }).last().click()
+      await page
+        .getByRole('button', { name: /^Skip (Wed|Sun)/ })
+        .last()
+        .click()
       await confirm('Skip window')
       await page.getByText('Skipped').waitFor()
       expect((await schedules())[0].next.map(({ state }) => state === 'skipped')).toEqual([false, false, true])
@@ -256,8 +259,9 @@ describe.skipIf(missing !== '')(
     ])('keeps the YAML of $path after going elsewhere and back, and saves it', async ({ path, text, saved }) => {
       await open(path)
       await retype(page.locator('textarea').first(), text)
-      await page.getByRole('link', { name: 'Flags' }).click()
-      await page.getByRole('searchbox').waitFor()
+      await page.getByRole('link', { name: 'Dashboards', exact: true }).click()
+      await button('Leave').click()
+      await page.getByRole('heading', { name: 'Dashboards', exact: true }).waitFor()
       await page.goBack()
 
       await button('Save').click()

@@ -74,3 +74,11 @@ export async function panelsSettled(page) {
     .first()
     .waitFor({ state: 'detached' })
 }
+
+/** Clicks a link of the sidebar, which may be below "More". */
+export async function followSidebarLink(page, name: string) {
+  const sidebar = page.getByRole('navigation', { name: 'Pages' })
+  const more = sidebar.getByRole('button', { name: 'More' })
+  if ((await more.getAttribute('aria-expanded')) === 'false') await more.click()
+  await sidebar.getByRole('link', { name, exact: true }).click()
+}

@@ -3,7 +3,7 @@ import { render, type ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Page } from '../../../protocols/http/pages.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
-import { followOldLink, go, isTrial, serves, useAddress } from './navigation/address.ts'
+import { followOldLink, go, guardHistory, isTrial, serves, useAddress } from './navigation/address.ts'
 import { caller, isTenant, may } from './server/caller.ts'
 import { useClockOffset } from './server/clock.ts'
 import {
@@ -28,6 +28,9 @@ import { useApiState, useLoadState } from './server/load.ts'
 import { LoadBoundary } from './parts/load-boundary.tsx'
 import { Notice } from './design/notice.tsx'
 import { followLink, restoreScrolling } from './navigation/links.ts'
+import { onQuestion } from './navigation/unsaved.ts'
+import { openDialog, OpenDialogs } from './design/open-dialogs.tsx'
+import { Sure } from './parts/sure.tsx'
 import styles from './main.module.css'
 
 /** The title of this server. */
@@ -36,7 +39,17 @@ const serverTitle = document.title
 /** Tenants do not see pages about the whole server. Only pages with a `group` are listed in the navigation. */
 const allowedPages = Object.entries(pages).filter(([, { wholeServer }]) => !isTenant || wholeServer !== true)
 
-type Dialog = Readonly<{ Body: ComponentType<{ close: () => void }> }>
+const openPreferences = (): void =>
+  openDialog('preferences', async () => {
+    const { Preferences } = await import('./shell/preferences.tsx')
+    return (close) => <Preferences close={close} />
+  })
+
+const openPalette = (): void =>
+  openDialog('palette', async () => {
+    const { Palette } = await import('./shell/palette.tsx')
+    return (close) => <Palette pages={allowedPages} close={close} />
+  })
 
 function App() {
   const { page, parameters } = useAddress()
@@ -45,7 +58,6 @@ function App() {
   /** The page whose code was loaded last. It lags behind `name` while the next one loads. */
   const [loadedPage, setLoadedPage] = useState<Readonly<{ name: string; Body: ComponentType }> | null>(null)
   const [problem, setProblem] = useState('')
-  const [dialog, setDialog] = useState<Dialog | null>(null)
   const reportLoadFailure = (): void => setProblem('This page cannot be loaded: the server may have been updated.')
 
   useEffect(() => {
@@ -79,15 +91,6 @@ function App() {
   const isOffered = dragged !== null && name !== 'changes'
   const offer = useLoadState(isOffered ? 'offer' : null, () => import('./changes/changes-offer.tsx')).answer
 
-  const openPreferences = (): void =>
-    void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), reportLoadFailure)
-  const openPalette = (): void =>
-    void import('./shell/palette.tsx').then(({ Palette }) => {
-      const commands = allowedPages
-        .filter(([, { group }]) => group !== undefined)
-        .map(([link, { title: text }]) => ({ kind: 'Page', text, link }))
-      setDialog({ Body: ({ close }) => <Palette pages={commands} close={close} /> })
-    }, reportLoadFailure)
   useKeyboard({ palette: openPalette, help: openPreferences })
 
   // A link with `?preferences` opens that dialog once
@@ -160,10 +163,10 @@ function App() {
         )}
         <main id="content" tabIndex={-1}>
           {renderContent()}
+          <OpenDialogs page={name} onLoadFailure={reportLoadFailure} />
         </main>
         {isOffered && offer !== null && <offer.ChangesOffer range={dragged} />}
       </div>
-      {dialog !== null && <dialog.Body close={() => setDialog(null)} />}
     </FlagsContext.Provider>
   )
 }
@@ -187,7 +190,16 @@ applyTheme()
 followOldLink()
 addEventListener('hashchange', followOldLink)
 addEventListener('click', followLink)
+addEventListener('popstate', guardHistory)
 addEventListener('popstate', restoreScrolling)
+// The question is part of the first load, because it must also appear while the server is down
+onQuestion((question) =>
+  openDialog('unsaved', () => (close) => (
+    <Sure {...question} cancel="Keep editing" close={close}>
+      Your changes are not saved.
+    </Sure>
+  )),
+)
 // A user without the right to read sees only the account page
 if (may('read')) render(<App />, document.body)
 else void import('./shell/no-access.tsx').then(({ NoAccess }) => render(<NoAccess />, document.body))

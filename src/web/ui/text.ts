@@ -120,13 +120,31 @@ export function tickTexts(ticks: readonly number[]): string[] {
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, y: 31536e6 }
 
-/** Converts `1h30m` to ms; null if the text is not a duration. */
+/** The spellings of each unit. A lone `M` is none, because Grafana means months by it. */
+const unitSpellings = Object.entries({
+  ms: /^(ms|msecs?|milliseconds?)$/i,
+  s: /^(s|secs?|seconds?)$/i,
+  m: /^(m|[mM]in(ute)?s?|MIN)$/,
+  h: /^(h|hrs?|hours?)$/i,
+  d: /^(d|days?)$/i,
+  w: /^(w|weeks?)$/i,
+  y: /^(y|years?)$/i,
+})
+/** A number and its unit. A comma before three digits is refused, because it may separate thousands. */
+const durationPart = /(\d+(?:\.\d+|,\d\d?)?|\.\d+)\s*([a-z]+)(?:,?\s+(?:and\s+)?)?/giy
+
+/** Converts a duration as people type it (`1h30m`, `1h 30m`, `90 min`, `1.5h`) to ms; null for other text and for 0. */
 export function readDuration(text: string): number | null {
   const trimmed = text.trim()
-  if (!/^(\d+(ms|[smhdwy]))+$/.test(trimmed)) return null
+  if (trimmed.replace(durationPart, '') !== '') return null
+
   let ms = 0
-  for (const [, count, unit] of trimmed.matchAll(/(\d+)(ms|[smhdwy])/g)) ms += Number(count) * unitMs[unit!]!
-  return ms > 0 ? ms : null
+  for (const [, count, word] of trimmed.matchAll(durationPart)) {
+    const [unit] = unitSpellings.find(([, spelling]) => spelling.test(word!)) ?? []
+    if (unit === undefined) return null
+    ms += Number(count!.replace(',', '.')) * unitMs[unit]!
+  }
+  return Math.round(ms) || null
 }
 
 /**

@@ -1,9 +1,8 @@
 // The buttons that silence an alert and open its links. Wide lists show only their icons, so each button also has a
 // `label` for its tooltip and for screen readers.
 import { BellOff, BookOpen, LayoutDashboard } from 'lucide'
-import { useState } from 'preact/hooks'
 import { Button, LinkButton } from '../design/button.tsx'
-import { useLaterIf } from '../navigation/later.ts'
+import { openDialog } from '../design/open-dialogs.tsx'
 import { webLink, type LabelSet } from '../text.ts'
 import { linkAnnotations } from './annotation-text.ts'
 import { equalMatchers } from './matchers.ts'
@@ -17,30 +16,15 @@ type Props = Readonly<{
 
 export function SilenceButton({ labels, isSmall, changed }: Props) {
   // The dialog keeps the labels for which it was opened, even if those of a group change meanwhile
-  const [dialogLabels, setDialogLabels] = useState<LabelSet | null>(null)
-  // Loads the dialog's code when it is first opened. `Dialog` is null until that has arrived
-  const Dialog = useLaterIf(
-    dialogLabels !== null,
-    async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog,
-  )
-  const close = (): void => {
-    setDialogLabels(null)
-    changed()
-  }
-
+  const silence = (): void =>
+    openDialog('silence', async () => {
+      const { SilenceDialog } = await import('../pages/silences/silence-dialog.tsx')
+      return (close) => <SilenceDialog matchers={equalMatchers(labels)} close={() => (close(), changed())} />
+    })
   return (
-    <>
-      <Button
-        icon={BellOff}
-        label="Silence"
-        data-action="silence"
-        isSmall={isSmall}
-        onClick={() => setDialogLabels(labels)}
-      >
-        <span>Silence</span>
-      </Button>
-      {dialogLabels !== null && Dialog !== null && <Dialog matchers={equalMatchers(dialogLabels)} close={close} />}
-    </>
+    <Button icon={BellOff} label="Silence" data-action="silence" isSmall={isSmall} onClick={silence}>
+      <span>Silence</span>
+    </Button>
   )
 }
 

@@ -11,7 +11,7 @@ import { acknowledgementOfAlert, quietText, type Known } from '../parts/decision
 import { nowMs } from '../server/clock.ts'
 import { capitalized, roughly, timeText, type LabelSet } from '../text.ts'
 import styles from './alert-row.module.css'
-import { summaryTextOf, type Fate, type SentAlert } from './alerts-of-alertmanager.ts'
+import { summaryTextOf, type Fate, type Muting } from './alerts-of-alertmanager.ts'
 import { isUsualSeverity, levelOf } from './severity.ts'
 import { shortened } from './annotation-text.ts'
 
@@ -131,7 +131,7 @@ export const Receivers = ({ names, note }: Readonly<{ names: string; note?: stri
  * Why an alert is not notified, with a link to its silence. Shows nothing if it is notified.
  * @param known the Alertmanager's silences and alerts, by which the reason names its cause.
  */
-export function Suppression({ alert, known }: Readonly<{ alert: SentAlert; known: Known }>) {
+export function Suppression({ alert, known }: Readonly<{ alert: Muting; known: Known }>) {
   const text = quietText(alert, known)
   const [silenceId] = alert.status.silencedBy
   if (text === '') return null

@@ -2,6 +2,7 @@
 // The history lists decisions, the newest first. Each says what happened to a group's notification, such as `sent` or
 // `failed`.
 import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
 import type { Parameters } from '../server/api.ts'
 import { equalMatchers, selectorText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'
@@ -22,6 +23,9 @@ export type SentAlert = Readonly<{
   }>
 }>
 
+/** The part of an alert that says what mutes it. */
+export type Muting = Pick<SentAlert, 'fingerprint' | 'status'>
+
 export const summaryTextOf = (annotations: LabelSet): string =>
   annotations['summary'] ?? annotations['description'] ?? ''
 
@@ -29,7 +33,7 @@ export const summaryTextOf = (annotations: LabelSet): string =>
 export const fates = ['active', 'silenced', 'inhibited', 'muted'] as const
 export type Fate = (typeof fates)[number]
 
-export function fateOf({ status }: SentAlert): Fate {
+export function fateOf({ status }: Muting): Fate {
   if (status.silencedBy.length > 0) return 'silenced'
   if (status.inhibitedBy.length > 0) return 'inhibited'
   return status.mutedBy.length > 0 ? 'muted' : 'active'
@@ -157,6 +161,18 @@ export function finderOf<T extends Readonly<{ labels: LabelSet }>>(
       indexes.set(namesKey, index)
     }
     return index.get(keyOf(labels))
+  }
+}
+
+/** Returns a function that finds what would mute a pending alert, which the Alertmanager does not have yet. */
+export function pendingMutingFinder(
+  silenced: readonly SilencedPendingAlert[] = [],
+): (labels: LabelSet) => Muting | undefined {
+  const keyOf = (labels: LabelSet): string => JSON.stringify(labels, Object.keys(labels).sort())
+  const idsByLabels = new Map(silenced.map(({ labels, silencedBy }) => [keyOf(labels), silencedBy]))
+  return (labels) => {
+    const silencedBy = idsByLabels.get(keyOf(labels))
+    return silencedBy && { fingerprint: '', status: { state: 'suppressed', silencedBy, inhibitedBy: [], mutedBy: [] } }
   }
 }
 

@@ -1,6 +1,7 @@
 // Loads the alerts and silences of the Alertmanager inside the server. Pages use them, as `known`, to explain why an
 // alert is silenced, inhibited or acknowledged.
 import { useEffect, useMemo } from 'preact/hooks'
+import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
 import { acknowledgementOfAlert, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
@@ -8,7 +9,7 @@ import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanag
 
 /**
  * In the result, `hasAlerts` says whether the alerts have been loaded, even if there are none. `sources` are the states
- * of both requests.
+ * of the requests.
  * @param useRequest the hook that loads them. The default reports loading and errors to the enclosing `LoadBoundary`.
  * A caller that passes `sources` to a `LoadBoundary` itself uses `useApiState`.
  * @param isWanted false loads nothing.
@@ -23,9 +24,14 @@ export function useKnown(useRequest = useApi, isWanted = true) {
     everyMs: 30_000,
     isEnabled,
   })
+  const pending = useRequest<readonly SilencedPendingAlert[]>(pendingSilencesPath, { everyMs: 10_000, isEnabled })
   const known = useMemo(
-    (): Known => ({ silences: silences.answer?.data ?? [], alerts: alertsOf(groups.answer?.data ?? []) }),
-    [groups.answer, silences.answer],
+    (): Known => ({
+      silences: silences.answer?.data ?? [],
+      alerts: alertsOf(groups.answer?.data ?? []),
+      silencedPending: pending.answer?.data ?? [],
+    }),
+    [groups.answer, silences.answer, pending.answer],
   )
 
   // Reloads the silences as soon as alerts refer to other ones. Silences are polled less often than alerts, and only
@@ -38,11 +44,12 @@ export function useKnown(useRequest = useApi, isWanted = true) {
   return {
     known,
     hasAlerts: groups.answer !== null,
-    sources: [groups, silences],
+    sources: [groups, silences, pending],
     isAcknowledged: (alert: SentAlert): boolean => acknowledgementOfAlert(alert, known.silences) !== null,
     reload: (): void => {
       silences.again()
       groups.again()
+      pending.again()
     },
   }
 }

@@ -1,6 +1,7 @@
 // Keeps text that the user has typed but not sent.
 // It is restored when the page is opened or loaded again, and is deleted with the browser's tab.
 import { useMemo, useState } from 'preact/hooks'
+import { useUnsaved } from '../navigation/unsaved.ts'
 
 export function draft(key: string): string | null {
   try {
@@ -40,6 +41,20 @@ export function useForm<T extends object>(
   const change = (changedFields: Partial<T>): void => setChanges({ ...form.changes, ...changedFields })
   const discard = (): void => setChanges(null)
   return [{ ...initial, ...form.changes }, change, discard]
+}
+
+/**
+ * The unsaved state of a page that edits one document; null while there is none. It survives a reload, and the user is
+ * asked before leaving it.
+ */
+export function useEdits<T>(key: string): readonly [edits: T | null, set: (edits: T | null) => void] {
+  const [edits, setEdits] = useState(() => JSON.parse(draft(key) ?? 'null') as T | null)
+  useUnsaved({ isUnsaved: () => edits !== null })
+  const set = (next: T | null): void => {
+    keepDraft(key, next === null ? null : JSON.stringify(next))
+    setEdits(next)
+  }
+  return [edits, set]
 }
 
 /** For signing out, because drafts may contain the secrets of receivers. */

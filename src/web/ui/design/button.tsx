@@ -31,8 +31,23 @@ function withStyle<P extends Readonly<{ class?: unknown; children?: ComponentChi
   }
 }
 
+/**
+ * Ignores the second click of a double click. It would repeat the action, or hit the button that the first click has
+ * brought under the pointer, such as that of the next row or of a confirmation.
+ */
+export function ignoreSecondClick(event: MouseEvent): void {
+  if (event.detail < 2) return
+  event.preventDefault()
+  event.stopImmediatePropagation()
+}
+
+/** `isRepeatable` is for buttons that users click several times in a row, such as "Next month". */
+type ButtonProps = ComponentProps<'button'> & ButtonStyle & Readonly<{ isRepeatable?: boolean }>
+
 /** Unlike a plain `button`, it submits the form around it only if its `type` is `submit`. */
-export const Button = (props: ComponentProps<'button'> & ButtonStyle) => <button type="button" {...withStyle(props)} />
+export const Button = ({ isRepeatable = false, ...props }: ButtonProps) => (
+  <button type="button" onClickCapture={isRepeatable ? undefined : ignoreSecondClick} {...withStyle(props)} />
+)
 
 type LinkProps = Pick<
   ComponentProps<'a'>,

@@ -2,6 +2,7 @@
 import type { IconNode } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { ignoreSecondClick } from './button.tsx'
 import { Icon } from './icon.tsx'
 import styles from './menu.module.css'
 import { Dropdown, type DropdownProps } from './popover.tsx'
@@ -62,6 +63,7 @@ export function MenuItem({ icon, href, isChosen = false, isDanger = false, child
   const common = {
     class: styles.item,
     onClick,
+    onClickCapture: ignoreSecondClick,
     'aria-current': isChosen || undefined,
     'data-danger': isDanger || undefined,
   }

@@ -10,7 +10,16 @@ import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
 import { clockText } from '../text.ts'
 import styles from './incident-rows.module.css'
-import { activeFirst, exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
+import {
+  acknowledgedText,
+  activeFirst,
+  exactClock,
+  incidentLink,
+  lengthOf,
+  silencedText,
+  stateOf,
+  type Range,
+} from './incident-text.ts'
 import { nowMs } from '../server/clock.ts'
 import { shortened } from '../alerts/annotation-text.ts'
 
@@ -117,17 +126,13 @@ function Track({
 
 type Action = Readonly<{ icon: IconNode; text: string }>
 
-/**
- * What was done about an incident. `acknowledgedBy` is null if nobody acknowledged it, and '' if the name is missing.
- */
-function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): Action[] {
-  const actions: Action[] = []
-  if (receivers.length > 0) actions.push({ icon: Send, text: `Notified ${receivers.join(', ')}` })
-  if (acknowledgedBy !== null)
-    actions.push({
-      icon: UserCheck,
-      text: acknowledgedBy === '' ? 'Acknowledged' : `Acknowledged by ${acknowledgedBy}`,
-    })
-  if (wasSilenced) actions.push({ icon: BellOff, text: 'Silenced' })
-  return actions
+/** What was done about an incident. */
+function handlingOf(incident: ListedIncident): Action[] {
+  const { receivers } = incident
+  const actions = [
+    { icon: Send, text: receivers.length === 0 ? '' : `Notified ${receivers.join(', ')}` },
+    { icon: UserCheck, text: acknowledgedText(incident, nowMs()) },
+    { icon: BellOff, text: silencedText(incident, nowMs()) },
+  ]
+  return actions.filter(({ text }) => text !== '')
 }

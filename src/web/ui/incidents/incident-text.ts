@@ -3,7 +3,7 @@ import { isRemoval, type Format } from '../../../../protocols/http/incident-text
 import { incidentsPath, type ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { isInformational, levelOf } from '../alerts/severity.ts'
 import { nowMs } from '../server/clock.ts'
-import { chosenZone, durationText, seriesText, timeText, type LabelSet } from '../text.ts'
+import { capitalized, chosenZone, durationText, seriesText, timeText, type LabelSet } from '../text.ts'
 
 export type Range = Readonly<{ startMs: number; endMs: number }>
 
@@ -62,6 +62,23 @@ export function stateOf({ state, endReason, dataEnd, labels }: ListedIncident) {
   if (endReason !== 'resolved') return { of: 'off', word: 'ended' } as const
   // The end of an informational alert need not be good news: a heartbeat such as `Watchdog` ends when something fails
   return { of: isInformational(labels) ? 'off' : 'good', word: 'resolved' } as const
+}
+
+/** Names the end of a silence or an acknowledgement if the incident has outlasted it. */
+function mutedText(text: string, untilMs: number | undefined, { endMs }: ListedIncident, now: number): string {
+  const hasEndedFirst = untilMs !== undefined && untilMs < (endMs ?? now)
+  return hasEndedFirst ? `Was ${text} until ${exactClock(untilMs, now)}` : capitalized(text)
+}
+
+/** '' if it was never silenced. */
+export const silencedText = (incident: ListedIncident, now: number): string =>
+  incident.wasSilenced ? mutedText('silenced', incident.silencedUntilMs, incident, now) : ''
+
+/** '' if nobody acknowledged it. The name is empty if the user may not see it. */
+export function acknowledgedText(incident: ListedIncident, now: number): string {
+  const { acknowledgedBy: name, acknowledgedUntilMs } = incident
+  if (name === null) return ''
+  return mutedText(name === '' ? 'acknowledged' : `acknowledged by ${name}`, acknowledgedUntilMs, incident, now)
 }
 
 export const hasLabels = (labels: LabelSet, wanted: LabelSet): boolean =>

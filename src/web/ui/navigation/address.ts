@@ -1,6 +1,7 @@
 // The state of a page is in its address, so that users can send links to it and return with the browser's back button.
 import { useEffect, useState } from 'preact/hooks'
 import { newAddress, newPrometheusAddress, type Serves } from './old-links.ts'
+import { askAboutUnsaved, leavesUnsaved } from './unsaved.ts'
 
 /** The kind of server that has delivered this page, which it writes into the HTML. */
 export const serves: Serves =
@@ -20,6 +21,34 @@ export function readAddress(): Address {
 /** Announces changes that the application makes, for which the browser sends no `popstate`. */
 const addressEvents = new EventTarget()
 
+/** The address that the application shows. During `popstate`, `location` already has the next one. */
+let shownUrl = new URL(location.href)
+let mayLeaveUnsaved = false
+
+function announceChange(): void {
+  shownUrl = new URL(location.href)
+  addressEvents.dispatchEvent(new Event('change'))
+}
+
+/**
+ * Must be the first listener of `popstate`. That event cannot be cancelled, so the shown address is pushed again while
+ * the user is asked.
+ */
+export function guardHistory(event: PopStateEvent): void {
+  if (mayLeaveUnsaved || !leavesUnsaved(shownUrl, location)) {
+    mayLeaveUnsaved = false
+    shownUrl = new URL(location.href)
+    return
+  }
+
+  event.stopImmediatePropagation()
+  history.pushState(null, '', shownUrl)
+  askAboutUnsaved('Leave', () => {
+    mayLeaveUnsaved = true
+    history.back()
+  })
+}
+
 let cameFromHistory = false
 /** Whether the browser's back or forward button has led to the present address. */
 export const isFromHistory = (): boolean => cameFromHistory
@@ -34,7 +63,7 @@ export function followOldLink(): void {
   if (url === null) return
 
   history.replaceState(null, '', url)
-  addressEvents.dispatchEvent(new Event('change'))
+  announceChange()
 }
 
 /** Opens a page of this application with these parameters. */
@@ -48,7 +77,7 @@ export function goTo(url: string, { replace = false } = {}): void {
   cameFromHistory = false
   if (replace) history.replaceState(null, '', url)
   else history.pushState(null, '', url)
-  addressEvents.dispatchEvent(new Event('change'))
+  announceChange()
 }
 
 export function useAddress(): Address {

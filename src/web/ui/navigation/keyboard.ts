@@ -2,6 +2,7 @@
 // switched off.
 import { useEffect, useRef } from 'preact/hooks'
 import { go, serves } from './address.ts'
+import { leaveFor } from './unsaved.ts'
 import { isOn } from '../browser/settings.ts'
 
 /** The page that each key opens when it is pressed after `g`. */
@@ -29,7 +30,7 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
       const followsG = event.timeStamp - gPressedAtMs < secondKeyWithinMs
       const page = followsG ? pages[event.key] : undefined
       gPressedAtMs = event.key === 'g' ? event.timeStamp : -Infinity
-      if (page !== undefined) return go(page)
+      if (page !== undefined) return leaveFor(page, () => go(page))
       if (event.key === '?') return latest.current.help()
       if (event.key === '/') focusMainField(event)
     }

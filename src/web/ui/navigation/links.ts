@@ -1,6 +1,7 @@
 // Follows links between pages without loading the application again.
 import { pages } from '../pages.ts'
 import { goTo } from './address.ts'
+import { leaveFor } from './unsaved.ts'
 
 /** How long scrolling follows a page that grows. Later growth comes from new rows, not from the first load. */
 const loadingMsMax = 3_000
@@ -28,12 +29,14 @@ export function followLink(event: MouseEvent): void {
   if (needsReload && !link.startsWith('manual?')) return
 
   event.preventDefault()
-  // Stores the scroll position, which `restoreScrolling` needs when the user comes back
-  history.replaceState({ ...history.state, scrollY }, '')
-  goTo(link)
-  scrollTo(0, 0)
-  // The focused link is removed with the old page, so the focus would be lost
-  if (!isInNavigation) document.querySelector('main')?.focus({ preventScroll: true })
+  leaveFor(link, () => {
+    // Stores the scroll position, which `restoreScrolling` needs when the user comes back
+    history.replaceState({ ...history.state, scrollY }, '')
+    goTo(link)
+    scrollTo(0, 0)
+    // The focused link is removed with the old page, so the focus would be lost
+    if (!isInNavigation) document.querySelector('main')?.focus({ preventScroll: true })
+  })
 }
 
 /**

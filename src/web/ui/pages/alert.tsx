@@ -9,7 +9,7 @@ import type { RulesData } from '../../../../protocols/http/prometheus-responses.
 import { ruleAnnotations } from '../../../../protocols/http/rules/annotations.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
 import { alertForMs, forAnnotation } from '../alerts/hold-duration.ts'
-import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
+import { finderOf, pendingMutingFinder, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
 import {
@@ -153,6 +153,7 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
   // The Alertmanager's alerts and silences. `hasAlerts` says that its list of alerts has been loaded
   const { known: alertmanagerState, hasAlerts, isAcknowledged, reload } = useKnown()
   const sentAlert = finderOf(alertmanagerState.alerts)(labels)
+  const muting = sentAlert ?? pendingMutingFinder(alertmanagerState.silencedPending)(labels)
 
   /** Set if the last incident ended only because its data did, so that the problem may still exist. */
   const dataEnd = state === null ? latestIncident?.dataEnd : undefined
@@ -220,7 +221,7 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
       {dataEnd !== undefined && <Notice kind="warning">Its last incident {endedText(dataEnd)}.</Notice>}
       <DetailsLayout side={isUnknownEverywhere ? null : sideCards} below={lowerSections}>
         <SummaryCard state={badgeKind} {...{ labels, annotations, figures }}>
-          {sentAlert !== undefined && <Suppression alert={sentAlert} known={alertmanagerState} />}
+          {muting !== undefined && <Suppression alert={muting} known={alertmanagerState} />}
           {alert !== undefined && queriesTargetHealth && <ScrapeError labels={alert.labels} />}
           {alert !== undefined && <Where labels={alert.labels} siblings={siblings} />}
         </SummaryCard>

@@ -20,6 +20,7 @@ import { useLaterIf } from '../navigation/later.ts'
 import { DraftForm } from './draft/draft-form.tsx'
 import { draftParameters, readDraft, ruleFile, type DraftRule } from './draft/draft-rule.ts'
 import { RuleFileNotice, useRuleFiles } from './draft/rule-origin.tsx'
+import type { LastSave } from './rules/draft-save.tsx'
 import { savesRules } from './rules/requests.ts'
 import { useFlags } from '../server/flags.ts'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
@@ -80,6 +81,7 @@ export default function DraftPage() {
   }
 
   const [isEdited, setEdited] = useState(false)
+  const [lastSave, setLastSave] = useState<LastSave | null>(null)
   const flags = useFlags()
   const tenant = parameters.get('tenant') ?? (savesRules(flags) ? firstTenant('configure') : '')
   const ruleFiles = useRuleFiles(rule, { isSaved: parameters.has('version') })
@@ -133,7 +135,7 @@ export default function DraftPage() {
         save={(isTested) =>
           canSave &&
           ruleFiles?.length === 0 &&
-          DraftSave !== null && <DraftSave {...{ rule, tenant, parameters, isTested }} />
+          DraftSave !== null && <DraftSave {...{ rule, tenant, parameters, isTested, lastSave, setLastSave }} />
         }
         isSubmitted={parameters.has('for')}
         range={range}

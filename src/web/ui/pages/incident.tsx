@@ -5,7 +5,7 @@ import { endedText } from '../../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Suppression } from '../alerts/alert-row.tsx'
-import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
+import { finderOf, pendingMutingFinder, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../alerts/use-known.ts'
 import { LinkButton } from '../design/button.tsx'
 import { Empty } from '../design/empty.tsx'
@@ -69,10 +69,11 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
 
   // The labels in the Alertmanager: with external labels, and after relabelling
   const sentLabels = { ...labels, ...addedLabels }
-  // The Alertmanager's alerts and silences are loaded only while the incident fires. `sentAlert` is its alert there
+  // The Alertmanager's alerts and silences are loaded only while the incident is active. `sentAlert` is its alert there
   const isFiring = state === 'firing'
-  const { known: alertmanagerState, isAcknowledged, reload: reloadAlertmanagerState } = useKnown(useApi, isFiring)
+  const { known: alertmanagerState, isAcknowledged, reload: reloadAlertmanagerState } = useKnown(useApi, endMs === null)
   const sentAlert = isFiring ? finderOf(alertmanagerState.alerts)(sentLabels) : undefined
+  const muting = state === 'pending' ? pendingMutingFinder(alertmanagerState.silencedPending)(labels) : sentAlert
 
   const { of: stateKind, word: stateText } = stateOf(incident)
   const badge = (
@@ -116,7 +117,7 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
               {webLink(generatorUrl) === null ? 'another server' : <WebLink to={generatorUrl}>another server</WebLink>}
             </p>
           )}
-          {sentAlert !== undefined && <Suppression alert={sentAlert} known={alertmanagerState} />}
+          {muting !== undefined && <Suppression alert={muting} known={alertmanagerState} />}
           {endMs === null && queriesTargetHealth && <ScrapeError labels={labels} />}
         </SummaryCard>
         {rule !== null && (

@@ -197,7 +197,7 @@ function useIncidents<T>(
 
 const [nightStartHour, nightEndHour] = nightHours
 
-const Totals = ({ incidents, paged, undelivered = 0, atNight, firingMs }: IncidentCounts) => (
+const Totals = ({ incidents, paged, undelivered = 0, atNight, pagedAtNight, firingMs }: IncidentCounts) => (
   <Figures
     class={classes('box', styles.totals)}
     of={[
@@ -211,7 +211,12 @@ const Totals = ({ incidents, paged, undelivered = 0, atNight, firingMs }: Incide
           </State>
         </a>,
       ],
-      ['At night', countText(atNight), `${nightStartHour}:00 to ${nightEndHour}:00, ${zoneName()}`],
+      // As in the table of rules, only notified incidents count, unless no notification was recorded
+      [
+        paged > 0 ? 'Notified at night' : 'At night',
+        countText(paged > 0 ? pagedAtNight : atNight),
+        `${nightStartHour}:00 to ${nightEndHour}:00, ${zoneName()}`,
+      ],
       ['Time firing', firingMs === 0 ? '0 s' : roughly(firingMs), 'sum of all incidents'],
     ]}
   />

@@ -1,6 +1,6 @@
 // /manual: the manual of this version. `page` names one of its pages, and `search` searches all of them.
 import { List } from 'lucide'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { contentsPage, type ManualContents } from '../../../../protocols/http/manual.ts'
 import { Button } from '../design/button.tsx'
 import { useAddress, useParameter } from '../navigation/address.ts'
@@ -22,6 +22,16 @@ export default function Manual() {
   const [isListOpen, setListOpen] = useState(false)
   useEffect(() => setListOpen(false), [address])
 
+  // The list of pages lies between the search field and its results, so these keys lead past it
+  const content = useRef<HTMLDivElement>(null)
+  const goToResults = (event: KeyboardEvent): void => {
+    const firstResult = content.current!.querySelector<HTMLElement>('[data-results] a')
+    const isTab = event.key === 'Tab' && !event.shiftKey
+    if (firstResult === null || event.isComposing || !(isTab || ['Enter', 'ArrowDown'].includes(event.key))) return
+    event.preventDefault()
+    firstResult.focus()
+  }
+
   const renderContent = () => {
     if (search.trim() !== '') return <SearchResults query={search} />
     if (name === contentsPage) return contents && <Contents {...contents} />
@@ -38,6 +48,7 @@ export default function Manual() {
             placeholder="Search the manual"
             value={search}
             onInput={(event) => setSearch(event.currentTarget.value)}
+            onKeyDown={goToResults}
           />
           <Button icon={List} aria-expanded={isListOpen} onClick={() => setListOpen(!isListOpen)}>
             Contents
@@ -45,7 +56,7 @@ export default function Manual() {
         </div>
         <PageLinks groups={groups} here={name} />
       </div>
-      <div>
+      <div ref={content}>
         <LoadBoundary>{renderContent()}</LoadBoundary>
       </div>
     </div>

@@ -10,7 +10,7 @@ import { useParameter } from '../navigation/address.ts'
 import { messageOf } from '../server/api.ts'
 import { exchange } from '../server/changes.ts'
 import { tenantHeader, tenantsWith } from '../server/caller.ts'
-import { draft, keepDraft } from '../browser/drafts.ts'
+import { useEdits } from '../browser/drafts.ts'
 import { Button } from '../design/button.tsx'
 import { Choice } from '../design/choices.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
@@ -59,17 +59,11 @@ export default function RoutesPage() {
 }
 
 function Editor({ tenant }: { tenant: string }) {
-  const draftKey = `routes ${tenant}`
   const [saved, setSaved] = useState<SavedRoutesData | null>(null)
-  const [edited, setEdited] = useState(() => JSON.parse(draft(draftKey) ?? 'null') as Edited | null)
+  const [edited, edit] = useEdits<Edited>(`routes ${tenant}`)
   const [outcome, setOutcome] = useState<Readonly<{ done?: string; problem?: string; isBusy?: boolean }>>({})
   const [isDeleting, setDeleting] = useState(false)
 
-  /** Also keeps the changes in the browser, so that they survive a reload. Null discards them. */
-  const edit = (next: Edited | null): void => {
-    keepDraft(draftKey, next && JSON.stringify(next))
-    setEdited(next)
-  }
   /** @param version '' for the current one. */
   const load = async (version = ''): Promise<SavedRoutesData> => {
     const path = `alertmanager/api/promhive/config?version=${version}`

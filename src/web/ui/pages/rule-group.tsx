@@ -8,7 +8,7 @@ import type { VersionData } from '../../../../protocols/http/dashboards/edits.ts
 import type { SavedGroupData } from '../../../../protocols/http/saved-rules.ts'
 import { goTo, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'
-import { draft, keepDraft, useForm } from '../browser/drafts.ts'
+import { useEdits, useForm } from '../browser/drafts.ts'
 import { Button } from '../design/button.tsx'
 import { List } from '../design/list.tsx'
 import { Problem } from '../design/notice.tsx'
@@ -27,6 +27,7 @@ import {
   type GroupAddress,
 } from './rules/requests.ts'
 import styles from './rules/rule-group.module.css'
+import { useRunningGroup } from './rules/running-group.ts'
 import { useChange } from './rules/use-change.ts'
 import { YamlInput } from './rules/yaml-input.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
@@ -62,17 +63,23 @@ async function load(address: GroupAddress): Promise<Source & Readonly<{ versions
   return { text: version === '' ? '' : await textOf(address, version), version, versions }
 }
 
+const namedRulesMax = 30
+
+function namesText(names: readonly string[]): string {
+  const more = names.length > namedRulesMax ? ` and ${names.length - namedRulesMax} more` : ''
+  return names.slice(0, namedRulesMax).join(', ') + more
+}
+
 function Editor({ opened }: { opened: GroupAddress }) {
   // `opened` is from the URL. `address` differs only for a new group, whose tenant and namespace the user chooses
   const [address, setAddress, discardAddress] = useForm(`address ${groupLink(opened)}`, opened)
   const [saved, setSaved] = useState<Awaited<ReturnType<typeof load>> | null>(null)
-  // The unsaved changes, which the browser keeps across reloads; null if there are none
-  const [edited, setEdited] = useState(() => JSON.parse(draft(groupLink(opened)) ?? 'null') as Source | null)
+  const [edited, setEdited] = useEdits<Source>(groupLink(opened))
   const [isDeleting, setDeleting] = useState(false)
   const { isBusy, problem, run } = useChange()
+  const ruleNames = useRunningGroup(opened).group?.rules.map(({ name }) => name) ?? []
 
   const edit = (next: Source | null): void => {
-    keepDraft(groupLink(opened), next && JSON.stringify(next))
     setEdited(next)
     if (next === null) discardAddress()
   }
@@ -161,7 +168,8 @@ function Editor({ opened }: { opened: GroupAddress }) {
           act={() => finish(deleteGroup(opened, saved.version))}
           close={() => setDeleting(false)}
         >
-          The rules of {opened.name} will no longer be evaluated, and their alerts will be resolved.
+          The rules of {opened.name} will no longer be evaluated, and their alerts will be resolved.{' '}
+          {ruleNames.length > 0 && <b>It has {namesText(ruleNames)}.</b>}
         </Sure>
       )}
     </>

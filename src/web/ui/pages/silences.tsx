@@ -17,7 +17,6 @@ import { messageOf } from '../server/api.ts'
 import { sendChange } from '../server/changes.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { may } from '../server/caller.ts'
-import { nowMs } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { matchersText } from '../alerts/matchers.ts'
@@ -25,7 +24,7 @@ import { Button } from '../design/button.tsx'
 import { Chips, Filter, stateChips } from '../design/choices.tsx'
 import { matches } from '../text.ts'
 import { Notice, Problem } from '../design/notice.tsx'
-import { SilenceForm, type Draft, type ScheduleTemplate } from './silences/silence-form.tsx'
+import { SilenceForm, type ScheduleTemplate } from './silences/silence-form.tsx'
 import { Dialog } from '../design/dialog.tsx'
 import { Empty } from '../design/empty.tsx'
 import { List } from '../design/list.tsx'
@@ -33,6 +32,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { MutingIntervals, useMutingIntervals } from './silences/muting-intervals.tsx'
 import { ScheduleList } from './silences/schedule-list.tsx'
 import { Warnings } from './silences/schedule-warnings.tsx'
+import { draftOf, isCancelledWindow, recreatedDraft } from './silences/silence-drafts.ts'
 import { SilenceRow, type Silence } from './silences/silence-row.tsx'
 import styles from './silences/silences.module.css'
 
@@ -77,7 +77,7 @@ export default function SilencesPage() {
     return () => window.clearTimeout(timer)
   }, [undo])
 
-  const allSilences = answer?.data ?? []
+  const allSilences = (answer?.data ?? []).filter((silence) => !isCancelledWindow(silence))
   /** Sends a change. On success, reloads the list and offers `nextUndo`. */
   const run = (send: () => Promise<unknown>, nextUndo: Undo | null): void => {
     setFailure('')
@@ -93,7 +93,7 @@ export default function SilencesPage() {
   const expire = (silence: Silence): void =>
     run(() => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
       text: 'The silence has expired.',
-      run: recreation(silence),
+      run: () => recreate(silence),
     })
 
   const isEditing = parameters.has('new') && may('silence')
@@ -145,6 +145,12 @@ export default function SilencesPage() {
           </Button>
         )}
       </PageHeader>
+      {parameters.has('new') && !may('silence') && (
+        <Notice>
+          You cannot set or change silences, because <a href="account">your account</a> lacks the right{' '}
+          <code>silence</code>. Ask an administrator for it.
+        </Notice>
+      )}
       {isEditing && hasFormData && (
         <FormDialog
           silence={allSilences.find((silence) => silence.id === id)}
@@ -196,7 +202,9 @@ export default function SilencesPage() {
       {shownSilences.length > shownMax && (
         <p class="hint">{shownSilences.length - shownMax} more: filter to see them.</p>
       )}
-      {shownSchedules.length > 0 && <ScheduleList schedules={shownSchedules} run={(send) => run(send, null)} />}
+      {shownSchedules.length > 0 && (
+        <ScheduleList schedules={shownSchedules} run={(send) => run(send, null)} reload={reload} />
+      )}
       {shownIntervals.length > 0 && <MutingIntervals intervals={shownIntervals} />}
     </>
   )
@@ -235,10 +243,12 @@ type FormProps = Readonly<{
   done: (createdId: string) => void
 }>
 
+/** An expired silence cannot be edited. With an empty id, the form creates a new silence from its fields. */
+const editedOf = (silence: Silence) =>
+  silence.status.state === 'expired' ? { id: '', ...recreatedDraft(silence) } : { id: silence.id, ...draftOf(silence) }
+
 function FormDialog({ silence, template, parameters, done }: FormProps) {
-  // An expired silence cannot be edited. With an empty id, the form creates a new silence from its fields
-  const edited =
-    silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
+  const edited = silence === undefined ? null : editedOf(silence)
   const isWindow = edited !== null && parseOccurrenceId(edited.id) !== null
   const title = (): string => {
     if (template !== undefined) return template.isReplaced ? 'Edit schedule' : 'Copy schedule'
@@ -261,27 +271,6 @@ function FormDialog({ silence, template, parameters, done }: FormProps) {
   )
 }
 
-/** The given time, or the current time if it is in the past. */
-const notBeforeNow = (time: string): string => new Date(Math.max(Date.parse(time), nowMs())).toISOString()
-
-/** An expired silence cannot be revived, so the undo creates an equal one. A double click shares one request. */
-function recreation(silence: Silence): Undo['run'] {
-  let request: Promise<unknown> | null = null
-  return () => {
-    const draft = { ...draftOf(silence), startsAt: notBeforeNow(silence.startsAt) }
-    request ??= sendChange('POST', alertmanagerPath('api/v2/silences'), draft).catch((thrown: unknown) => {
-      request = null
-      throw thrown
-    })
-    return request
-  }
-}
-
-const draftOf = ({ matchers, startsAt, endsAt, createdBy, comment, annotations = {} }: Silence): Draft => ({
-  matchers: matchers.map(({ name, value, isRegex, isEqual }) => ({ name, value, isRegex, isEqual })),
-  startsAt,
-  endsAt,
-  createdBy,
-  comment,
-  annotations,
-})
+/** An expired silence cannot be revived, so the undo creates an equal one. The server moves a past start to now. */
+const recreate = (silence: Silence): Promise<unknown> =>
+  sendChange('POST', alertmanagerPath('api/v2/silences'), draftOf(silence))

@@ -5,7 +5,6 @@ import { useState } from 'preact/hooks'
 import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { serves } from '../navigation/address.ts'
-import { useLaterIf } from '../navigation/later.ts'
 import { messageOf } from '../server/api.ts'
 import { may } from '../server/caller.ts'
 import { sendChange } from '../server/changes.ts'
@@ -13,6 +12,7 @@ import { setsSilences, useFlags } from '../server/flags.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { Button, type ButtonStyle } from '../design/button.tsx'
 import { Problem } from '../design/notice.tsx'
+import { openDialog } from '../design/open-dialogs.tsx'
 
 type Props = Pick<ButtonStyle, 'kind' | 'isSmall'> &
   Readonly<{
@@ -25,18 +25,18 @@ type Props = Pick<ButtonStyle, 'kind' | 'isSmall'> &
 
 export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, changed }: Props) {
   const flags = useFlags()
-  // The dialog keeps the incident for which it was opened, even if the alert fires again meanwhile
-  const [dialogAlert, setDialogAlert] = useState<Props['alert'] | null>(null)
   const [problem, setProblem] = useState('')
-  const Dialog = useLaterIf(
-    dialogAlert !== null,
-    async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog,
-  )
 
   // The page comes from an Alertmanager itself, or from a server that may have one inside
   const maySilence = serves === 'alertmanager' ? may('silence') : setsSilences(flags)
   if (!maySilence) return null
 
+  // The dialog keeps the incident for which it was opened, even if the alert fires again meanwhile
+  const acknowledge = (): void =>
+    openDialog('acknowledge', async () => {
+      const { AcknowledgeDialog } = await import('./acknowledge-dialog.tsx')
+      return (close) => <AcknowledgeDialog alert={alert} changed={changed} close={close} />
+    })
   const withdraw = (): void => {
     setProblem('')
     sendChange('DELETE', alertmanagerPath(acknowledgementPath(alert.fingerprint))).then(changed, (thrown: unknown) =>
@@ -55,14 +55,11 @@ export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, change
           Withdraw
         </Button>
       ) : (
-        <Button kind={kind} icon={UserCheck} isSmall={isSmall} onClick={() => setDialogAlert(alert)}>
+        <Button kind={kind} icon={UserCheck} isSmall={isSmall} onClick={acknowledge}>
           Acknowledge
         </Button>
       )}
       <Problem text={problem} />
-      {dialogAlert !== null && Dialog !== null && (
-        <Dialog alert={dialogAlert} changed={changed} close={() => setDialogAlert(null)} />
-      )}
     </>
   )
 }

@@ -7,7 +7,7 @@ import {
   type AcknowledgementResponse,
 } from '../../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
-import { remember, remembered } from '../browser/remembered.ts'
+import { ownName, rememberOwnName } from '../browser/own-name.ts'
 import { messageOf } from '../server/api.ts'
 import { caller } from '../server/caller.ts'
 import { sendChange } from '../server/changes.ts'
@@ -15,8 +15,7 @@ import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { Button } from '../design/button.tsx'
 import { Labels } from '../design/labels.tsx'
 import { Problem } from '../design/notice.tsx'
-import { DialogActions } from '../design/dialog.tsx'
-import { RowDialog } from '../alerts/row-dialog.tsx'
+import { Dialog, DialogActions } from '../design/dialog.tsx'
 import { useForm } from '../browser/drafts.ts'
 
 type Props = Readonly<{
@@ -27,7 +26,7 @@ type Props = Readonly<{
 
 export function AcknowledgeDialog({ alert, changed, close }: Props) {
   // `caller` is the signed-in user, whose name is fixed. It is null if the server has no sign-in
-  const [name, setName] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
+  const [name, setName] = useState(ownName)
   const [{ note }, change, discard] = useForm(`acknowledge ${alert.fingerprint} ${alert.startsAt}`, { note: '' })
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
@@ -39,7 +38,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
   const send = async (): Promise<void> => {
     setSending(true)
     try {
-      remember('author', name)
+      rememberOwnName(name)
       const request: AcknowledgementRequest = { name, note, alertStartsAt: alert.startsAt }
       const stored = await sendChange<AcknowledgementResponse>(
         'POST',
@@ -56,7 +55,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
     }
   }
   return (
-    <RowDialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={discardAndClose}>
+    <Dialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={discardAndClose}>
       <form
         class="form"
         onSubmit={(event) => {
@@ -72,6 +71,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
           Your name
           <input
             required
+            pattern=".*\S.*"
             value={name}
             maxLength={acknowledgementLimits.nameLengthMax}
             readOnly={caller !== null}
@@ -96,6 +96,6 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
           </Button>
         </DialogActions>
       </form>
-    </RowDialog>
+    </Dialog>
   )
 }

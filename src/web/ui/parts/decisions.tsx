@@ -2,7 +2,8 @@
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { acknowledgementMarkOf } from '../../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
-import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
+import type { SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
+import { deadReceivers, type Muting, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { clockText, countText, durationText, sinceText } from '../text.ts'
 import { State } from '../design/state.tsx'
 import { Notice } from '../design/notice.tsx'
@@ -16,14 +17,19 @@ export type NamedSilence = Readonly<{
   annotations?: Readonly<Record<string, string>>
 }>
 
-/** Silences and alerts whose names replace ids in the reasons. Both lists may be empty. */
-export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readonly SentAlert[] }>
+/** Silences and alerts whose names replace ids in the reasons. The lists may be empty. */
+export type Known = Readonly<{
+  silences: readonly NamedSilence[]
+  alerts: readonly SentAlert[]
+  /** Only a server with rules knows these. */
+  silencedPending?: readonly SilencedPendingAlert[]
+}>
 
 export type ShownAcknowledgement = Readonly<{ name: string; note: string; endsAt: string }>
 
 /** Null if the alert is not acknowledged. */
 export function acknowledgementOfAlert(
-  { status, fingerprint }: SentAlert,
+  { status, fingerprint }: Muting,
   silences: readonly NamedSilence[],
 ): ShownAcknowledgement | null {
   for (const id of status.silencedBy) {
@@ -72,7 +78,7 @@ function alertsAreText(count: number, isMore: boolean): string {
 }
 
 /** The reason why an alert is not notified now; '' if it is. */
-export function quietText(alert: SentAlert, known: Known): string {
+export function quietText(alert: Muting, known: Known): string {
   const { silencedBy, inhibitedBy, mutedBy } = alert.status
   const acknowledgement = acknowledgementOfAlert(alert, known.silences)
   if (acknowledgement !== null) {

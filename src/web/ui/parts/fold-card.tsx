@@ -60,7 +60,7 @@ export function useFirst<T>(
   return [
     items.slice(0, count),
     moreCount > 0 ? (
-      <Button isSmall onClick={() => setCount(count + itemsPerClick)}>
+      <Button isRepeatable isSmall onClick={() => setCount(count + itemsPerClick)}>
         Show {countText(moreCount)} more
       </Button>
     ) : null,

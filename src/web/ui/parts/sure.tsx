@@ -7,11 +7,13 @@ type Props = Readonly<{
   children: ComponentChildren
   /** The label of the confirming button, and the title of the dialog. */
   action: string
+  /** The label of the other button. */
+  cancel?: string
   act: () => void
   close: () => void
 }>
 
-export function Sure({ children, action, act, close }: Props) {
+export function Sure({ children, action, cancel = 'Cancel', act, close }: Props) {
   const confirm = (): void => {
     act()
     close()
@@ -21,7 +23,7 @@ export function Sure({ children, action, act, close }: Props) {
       <p class="name">{children}</p>
       <DialogActions>
         {/* The first button gets the focus */}
-        <Button onClick={close}>Cancel</Button>
+        <Button onClick={close}>{cancel}</Button>
         <Button kind="danger" onClick={confirm}>
           {action}
         </Button>

@@ -123,8 +123,12 @@ export function errorMessageOf(parsed: unknown): string {
  * disagree about the session would otherwise cause a reload loop.
  */
 function signInAgain(): void {
-  if (performance.now() > reloadAfterMs) location.reload()
+  // A user with unsaved edits is asked before the reload, and may refuse it
+  if (hasTriedReload || performance.now() < reloadAfterMs) return
+  hasTriedReload = true
+  location.reload()
 }
+let hasTriedReload = false
 const reloadAfterMs = 10_000
 
 /** The JSON of a response. Throws ApiFailure if it is not JSON. */
@@ -141,7 +145,7 @@ export async function read<T>(response: Response, signal?: AbortSignal): Promise
   if (signal?.aborted === true) throw new DOMException('aborted', 'AbortError')
   if (response.status === 401) {
     if (caller?.credential !== 'session')
-      throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
+      throw new ApiFailure('unauthorized', 'The server no longer accepts your login. Load the page again to sign in.')
     signInAgain()
     throw new ApiFailure('unauthorized', 'The session has ended. Load the page again to sign in.')
   }

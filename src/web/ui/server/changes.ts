@@ -4,11 +4,31 @@
 import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { ApiFailure, errorMessageOf, read, type Envelope } from './api.ts'
 
+/** The last change, until its response has arrived. */
+let pending: Readonly<{ key: string; response: Promise<Response> }> | null = null
+
+/**
+ * Sends a request, unless it repeats the pending change: then both get one response. So a second tap or Enter does not
+ * act twice while the server is slow.
+ */
+async function fetchOnce(url: string, init: RequestInit): Promise<Response> {
+  if (init.method === 'GET') return fetch(url, init)
+
+  const key = JSON.stringify([url, init])
+  if (pending?.key !== key) pending = { key, response: fetch(url, init) }
+  const change = pending
+  try {
+    return (await change.response).clone()
+  } finally {
+    if (pending === change) pending = null
+  }
+}
+
 /** Asks the server to change something. The result is '' if the response is empty. */
 export async function sendChange<T>(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: unknown): Promise<T> {
   const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
   const json = body === undefined ? null : JSON.stringify(body)
-  const response = await fetch(path, { method, headers, body: json }).catch(() => {
+  const response = await fetchOnce(path, { method, headers, body: json }).catch(() => {
     throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
   })
 
@@ -30,7 +50,7 @@ export async function exchange(
   body: string | null = null,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const response = await fetch(url, { method, body, headers: { [ownPageHeader]: '1', ...headers } }).catch(() => {
+  const response = await fetchOnce(url, { method, body, headers: { [ownPageHeader]: '1', ...headers } }).catch(() => {
     throw new ApiFailure('unreachable', 'The server cannot be reached. Try again.')
   })
   if (response.ok) return new TextDecoder('utf-8', { ignoreBOM: true }).decode(await response.arrayBuffer())

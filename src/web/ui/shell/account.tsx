@@ -4,6 +4,7 @@ import { sendChange } from '../server/changes.ts'
 import { caller } from '../server/caller.ts'
 import { discardDrafts } from '../browser/drafts.ts'
 import { useAddress } from '../navigation/address.ts'
+import { leaveFor } from '../navigation/unsaved.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { CircleUser, LogIn, LogOut } from 'lucide'
 import styles from './account.module.css'
@@ -36,7 +37,13 @@ export function Account() {
         <span>{name}</span>
       </LinkButton>
       {caller.credential === 'session' && (
-        <Button kind="plain" class={styles.account} icon={LogOut} label={signOutText} onClick={signOut}>
+        <Button
+          kind="plain"
+          class={styles.account}
+          icon={LogOut}
+          label={signOutText}
+          onClick={() => leaveFor('logout', signOut)}
+        >
           <span>{signOutText}</span>
         </Button>
       )}

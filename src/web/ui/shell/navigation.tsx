@@ -1,5 +1,6 @@
-// The links to all pages, in groups: a sidebar on a wide screen, and a bar with a menu on a narrow one.
-import { Menu, PanelLeft, Search, Settings2, SquareTerminal, X } from 'lucide'
+// The links to all pages: a sidebar on a wide screen, and a bar with a menu on a narrow one. Pages that are not of
+// everyday use are folded away below "More", except the open one.
+import { ChevronDown, ChevronRight, Menu, PanelLeft, Search, Settings2, SquareTerminal, X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Page } from '../../../../protocols/http/pages.ts'
@@ -16,6 +17,9 @@ import { pageIcons } from './page-icons.ts'
 
 /** The address of the console templates' index, if there is one. The server writes it into the page. */
 const consolesUrl = document.documentElement.dataset['consoles']
+
+/** A server with so few pages, such as an agent, shows all their links. */
+const unfoldedLinksMax = 9
 
 export type Link = readonly [path: string, page: Page]
 
@@ -37,6 +41,26 @@ export function Navigation({ links, here: currentPath, openPalette, openPreferen
     remember('sidebar', isCollapsed ? null : 'collapsed')
     setCollapsed(!isCollapsed)
   }
+
+  const [isUnfolded, setUnfolded] = useState(remembered('more') === 'unfolded')
+  const toggleMore = (event: Event): void => {
+    // Any other click in the list closes the menu of a narrow screen
+    event.stopPropagation()
+    remember('more', isUnfolded ? null : 'unfolded')
+    setUnfolded(!isUnfolded)
+  }
+  const isFoldable = links.length > unfoldedLinksMax
+  const mainLinks = links.filter(([, { group }]) => group === '')
+  const otherLinks = links.filter(([, { group }]) => group !== '')
+  const renderLink = ([path, { title }]: Link) => (
+    <div key={path} class={styles.row}>
+      <a href={path} aria-current={path === currentPath ? 'page' : undefined} title={isCollapsed ? title : undefined}>
+        <Icon of={pageIcons[path]!} /> <span>{title}</span>
+      </a>
+      <Counts page={path} counts={counts} />
+    </div>
+  )
+
   return (
     <header
       class={classes(styles.navigation, 'unprinted')}
@@ -57,33 +81,37 @@ export function Navigation({ links, here: currentPath, openPalette, openPreferen
         onClick={() => setMenuOpen(!isMenuOpen)}
       />
       <nav aria-label="Pages" onClick={() => setMenuOpen(false)}>
-        {Array.from(
-          Map.groupBy(links, ([, { group }]) => group),
-          ([group, groupLinks]) => (
-            <div key={group} role="group" aria-label={group || undefined}>
-              {group && <span class={styles.group}>{group}</span>}
-              {groupLinks.map(([path, { title }]) => (
-                <div key={path} class={styles.row}>
-                  <a
-                    href={path}
-                    aria-current={path === currentPath ? 'page' : undefined}
-                    title={isCollapsed ? title : undefined}
-                  >
-                    <Icon of={pageIcons[path]!} /> <span>{title}</span>
-                  </a>
-                  <Counts page={path} counts={counts} />
-                </div>
-              ))}
-              {group === 'Metrics' && consolesUrl !== undefined && (
-                <div class={styles.row}>
-                  <a href={consolesUrl} title="Consoles">
-                    <Icon of={SquareTerminal} /> <span>Consoles</span>
-                  </a>
-                </div>
-              )}
-            </div>
-          ),
+        <div>{mainLinks.map(renderLink)}</div>
+        {isFoldable && (
+          <div class={styles.row}>
+            <button
+              type="button"
+              aria-expanded={isUnfolded}
+              title={isCollapsed ? 'More' : undefined}
+              onClick={toggleMore}
+            >
+              <Icon of={isUnfolded ? ChevronDown : ChevronRight} /> <span>More</span>
+            </button>
+          </div>
         )}
+        {isFoldable && !isUnfolded
+          ? otherLinks.filter(([path]) => path === currentPath).map(renderLink)
+          : Array.from(
+              Map.groupBy(otherLinks, ([, { group }]) => group),
+              ([group, groupLinks]) => (
+                <div key={group} role="group" aria-label={group}>
+                  <span class={styles.group}>{group}</span>
+                  {groupLinks.map(renderLink)}
+                  {group === 'Metrics' && consolesUrl !== undefined && (
+                    <div class={styles.row}>
+                      <a href={consolesUrl} title="Consoles">
+                        <Icon of={SquareTerminal} /> <span>Consoles</span>
+                      </a>
+                    </div>
+                  )}
+                </div>
+              ),
+            )}
       </nav>
       <div class={styles.tools}>
         {account}

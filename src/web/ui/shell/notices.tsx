@@ -7,7 +7,7 @@ import { late } from '../server/loader.ts'
 import { setOutage } from '../server/outage.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
 import { Notice } from '../design/notice.tsx'
-import { clockText } from '../text.ts'
+import { clockText, sentence } from '../text.ts'
 import styles from './notices.module.css'
 
 type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[]; manual?: ManualTopic }>
@@ -32,7 +32,12 @@ export function Notices({ path }: Readonly<{ path: string }>) {
     <div role="status" class={problem === '' ? '' : styles.outage}>
       {problem !== '' && (
         <Notice isOutage>
-          {problem} {loaded.state === 'outdated' && <b>Outdated: it last responded at {clockText(loaded.atMs)}.</b>}
+          {sentence(problem)}{' '}
+          {loaded.state === 'outdated' && (
+            <b>
+              Outdated: {problem === unreachable ? 'it last responded at' : 'data of'} {clockText(loaded.atMs)}.
+            </b>
+          )}
         </Notice>
       )}
       {problem === '' &&

@@ -4,6 +4,7 @@ import { manualLink } from '../../../../protocols/http/manual.ts'
 import type { DashboardList } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../navigation/address.ts'
+import { leaveFor } from '../navigation/unsaved.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApiState } from '../server/load.ts'
 import { matchersText } from '../alerts/matchers.ts'
@@ -15,9 +16,11 @@ import type { Silence } from '../pages/silences/silence-row.tsx'
 import { useManualSearch } from '../pages/manual/use-search.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
 import { Dialog } from '../design/dialog.tsx'
+import type { Link } from './navigation.tsx'
 import styles from './palette.module.css'
 
-export type Command = Readonly<{ kind: string; text: string; link: string }>
+/** `keywords` are searched, but not shown. */
+type Command = Readonly<{ kind: string; text: string; link: string; keywords?: string }>
 
 const shownMax = 12
 /** Sections of the manual follow the other results. */
@@ -27,7 +30,7 @@ const manualAfterMs = 400
 
 const textLengthMax = 300
 
-export function Palette({ pages, close }: { pages: readonly Command[]; close: () => void }) {
+export function Palette({ pages, close }: { pages: readonly Link[]; close: () => void }) {
   const [typed, setTyped] = useState('')
   const [highlightedIndex, setHighlightedIndex] = useState(0)
 
@@ -58,7 +61,10 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
 
   const results = useMemo(() => {
     const commands: Command[] = [
-      ...pages,
+      // Lists such as "Alerts" come before the pages that show one of their entries
+      ...pages
+        .toSorted(([, a], [, b]) => Number(a.of !== undefined) - Number(b.of !== undefined))
+        .map(([link, { title }]) => ({ kind: 'Page', text: title, link, keywords: link })),
       ...(isPrometheus ? namedQueries() : []).map(({ name, exprs }) => ({
         kind: 'Saved',
         text: name,
@@ -84,7 +90,7 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
         })),
     ]
 
-    const matching = commands.filter(({ kind, text }) => matches(typed, `${kind} ${text}`))
+    const matching = commands.filter(({ kind, text, keywords = '' }) => matches(typed, `${kind} ${text} ${keywords}`))
     // There may be tens of thousands of metrics, so they are searched only if something was typed
     for (const text of typed.trim() === '' ? [] : metrics) {
       if (matching.length >= shownMax) break
@@ -100,8 +106,10 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   const open = (command: Command | undefined): void => {
     if (command === undefined) return
     close()
-    goTo(command.link)
-    scrollTo(0, 0)
+    leaveFor(command.link, () => {
+      goTo(command.link)
+      scrollTo(0, 0)
+    })
   }
   return (
     <Dialog title="Go to" isBare class={styles.palette} close={close}>

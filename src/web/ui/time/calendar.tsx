@@ -61,11 +61,18 @@ export function Calendar({ first, last, today, isOneDay = false, choose }: Props
         <Button
           kind="plain"
           icon={ChevronLeft}
+          isRepeatable
           label="Previous month"
           onClick={() => setCursor(dayAt(previousMonthMs))}
         />
         <b aria-live="polite">{formatDay(cursor, { month: 'long', year: 'numeric' })}</b>
-        <Button kind="plain" icon={ChevronRight} label="Next month" onClick={() => setCursor(dayAt(nextMonthMs))} />
+        <Button
+          kind="plain"
+          icon={ChevronRight}
+          isRepeatable
+          label="Next month"
+          onClick={() => setCursor(dayAt(nextMonthMs))}
+        />
       </div>
       <div ref={grid} class={styles.days} onKeyDown={moveByKey}>
         {['Mo', 'Tu', 'We', 'Th', 'Fr', 'Sa', 'Su'].map((name) => (

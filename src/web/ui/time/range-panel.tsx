@@ -45,9 +45,15 @@ export function RangePanel({ range, set, move, close }: PanelProps) {
       </div>
       <TypedRange key={`${range.from} ${range.to}`} range={range} set={set} />
       <Joined class={styles.steps}>
-        <Button icon={ChevronLeft} children="Earlier" onClick={() => move(shifts.earlier)} />
-        <Button icon={ChevronRight} children="Later" disabled={range.to === 'now'} onClick={() => move(shifts.later)} />
-        <Button icon={ZoomOut} children="Zoom out" onClick={() => move(shifts.zoomOut)} />
+        <Button icon={ChevronLeft} isRepeatable children="Earlier" onClick={() => move(shifts.earlier)} />
+        <Button
+          icon={ChevronRight}
+          isRepeatable
+          children="Later"
+          disabled={range.to === 'now'}
+          onClick={() => move(shifts.later)}
+        />
+        <Button icon={ZoomOut} isRepeatable children="Zoom out" onClick={() => move(shifts.zoomOut)} />
       </Joined>
     </PanelFrame>
   )

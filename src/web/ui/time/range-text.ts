@@ -1,5 +1,6 @@
 // The names of time ranges, and how their ends are typed.
-import { timeText } from '../text.ts'
+import { minuteMs } from '../../../core/base/time/units.ts'
+import { readDuration, timeText } from '../text.ts'
 import type { TimeRange } from './range.ts'
 import { timeOf, type RangeEdge } from './times.ts'
 import { readTime } from './read-time.ts'
@@ -36,12 +37,19 @@ export function endText(end: string): string {
 export function readEnd(text: string, edge: RangeEdge): string | null {
   // Pads an hour of one digit: `9:30` becomes `09:30`
   const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
-  if (typed.startsWith('now')) return timeOf(typed, anyNowMs, edge) === null ? null : typed
+  if (typed.startsWith('now')) return timeOf(typed, anyNowMs, edge) === null ? readTimeAgo(typed) : typed
 
   const isOnlyDay = /^\d{4}-\d\d-\d\d$/.test(typed)
   const withTime = edge === 'end' && isOnlyDay ? `${typed} 23:59:59` : typed
   const ms = readTime(withTime) ?? readAbsoluteTime(typed, edge)
   return ms === null ? null : String(ms)
+}
+
+/** Converts `now - 1h 30m` to `now-90m`. */
+function readTimeAgo(text: string): string | null {
+  const ms = readDuration(/^now\s*-(.*)/.exec(text)?.[1] ?? '')
+  if (ms === null) return null
+  return ms % minuteMs === 0 ? `now-${ms / minuteMs}m` : `now-${Math.ceil(ms / 1000)}s`
 }
 
 /** Accepts only milliseconds, or ISO 8601 with a zone, because browsers would read almost any text as a date. */

@@ -32,10 +32,16 @@ export function TimePicker({ range, set, isDefault = false }: RangeProps & Reado
   return (
     <span ref={group} class={styles.picker} role="group" aria-label="Time">
       {previous !== undefined && (
-        <Button icon={Undo2} label="Back to the previous range" onClick={() => set(previous)} />
+        <Button icon={Undo2} isRepeatable label="Back to the previous range" onClick={() => set(previous)} />
       )}
       <Joined>
-        <Button class={styles.optional} icon={ChevronLeft} label="Earlier" onClick={() => move(shifts.earlier)} />
+        <Button
+          class={styles.optional}
+          icon={ChevronLeft}
+          isRepeatable
+          label="Earlier"
+          onClick={() => move(shifts.earlier)}
+        />
         <Dropdown
           label="Time range"
           align="end"
@@ -57,11 +63,18 @@ export function TimePicker({ range, set, isDefault = false }: RangeProps & Reado
         <Button
           class={styles.optional}
           icon={ChevronRight}
+          isRepeatable
           label="Later"
           disabled={range.to === 'now'}
           onClick={() => move(shifts.later)}
         />
-        <Button class={styles.optional} icon={ZoomOut} label="Zoom out" onClick={() => move(shifts.zoomOut)} />
+        <Button
+          class={styles.optional}
+          icon={ZoomOut}
+          isRepeatable
+          label="Zoom out"
+          onClick={() => move(shifts.zoomOut)}
+        />
       </Joined>
     </span>
   )

@@ -14,6 +14,7 @@ import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { goTo } from '../../navigation/address.ts'
 import { useLaterIf } from '../../navigation/later.ts'
+import { useUnsaved } from '../../navigation/unsaved.ts'
 import { Sure } from '../../parts/sure.tsx'
 import { arranged, type Section } from '../arrange.ts'
 import { EditorSlots, type PanelResult } from '../editor-slots.ts'
@@ -33,19 +34,15 @@ type Props = Readonly<{ uid: string; parameters: URLSearchParams; close: () => v
 
 const noVariables = {}
 
-/** Loads the draft, renders again when it changes, and warns before the tab is closed with unsaved edits. */
+/** Loads the draft, renders again when it changes, and asks before unsaved edits are left. */
 function useDraft(uid: string): Draft {
   const [, setRenderCount] = useState(0)
   const draft = useMemo(() => new Draft(uid, () => setRenderCount((count) => count + 1)), [uid])
-  useEffect(() => {
-    draft.load()
-    const listening = new AbortController()
-    const warnIfChanged = (event: Event): void => {
-      if (draft.isChanged) event.preventDefault()
-    }
-    addEventListener('beforeunload', warnIfChanged, { signal: listening.signal })
-    return () => listening.abort()
-  }, [draft])
+  useEffect(() => draft.load(), [draft])
+  useUnsaved({
+    isUnsaved: () => draft.isChanged,
+    staysOpenAt: (parameters) => parameters.get('uid') === uid && parameters.has('edit'),
+  })
   return draft
 }
 
@@ -143,7 +140,14 @@ export function Editor({ uid, parameters, close }: Props) {
       >
         <span class={styles.word}>Settings</span>
       </Button>
-      <Button kind="plain" icon={Undo2} label="Undo" disabled={!draft.canUndo} onClick={() => draft.undo()} />
+      <Button
+        kind="plain"
+        icon={Undo2}
+        label="Undo"
+        isRepeatable
+        disabled={!draft.canUndo}
+        onClick={() => draft.undo()}
+      />
     </SaveBar>
   )
 

@@ -5,6 +5,7 @@ import type { ComponentChildren, ComponentProps } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Choice, Segments } from '../../design/choices.tsx'
 import { Problem } from '../../design/notice.tsx'
+import { readThreshold } from '../../graphs/typed-threshold.ts'
 import styles from './editing-fields.module.css'
 import { messageOf } from './requests.ts'
 
@@ -88,19 +89,22 @@ type NumberProps = FieldProps<number | null> &
     placeholder?: string
     /** Allows only whole numbers from 0 up to this one. */
     countMax?: number
+    /** The unit of the panel's values. With it, the number may be typed with a unit, such as `80%`. */
+    unit?: string
   }>
 
 /** Calls `set` only for valid numbers, and shows an error for other text. */
-export function NumberInput({ value, set, countMax, ...inputProps }: NumberProps) {
+export function NumberInput({ value, set, countMax, unit, ...inputProps }: NumberProps) {
   /** The text that was not a valid number; '' if there is none. */
   const [invalidText, setInvalidText] = useState('')
 
+  const withUnit = (text: string) => (unit === undefined ? null : readThreshold(text, unit))
   const isAllowed = (number: number, text: string): boolean => {
     if (countMax === undefined) return Number.isFinite(number)
     return /^\s*\d+\s*$/.test(text) && number <= countMax
   }
   const setFromText = (text: string): void => {
-    const number = text.trim() === '' ? null : parseNumber(text)
+    const number = text.trim() === '' ? null : (withUnit(text)?.value ?? parseNumber(text))
     const isValid = number === null || isAllowed(number, text)
     // A lone minus sign is the beginning of a number, and no mistake yet
     setInvalidText(isValid || text.trim() === '-' ? '' : text)
@@ -111,6 +115,7 @@ export function NumberInput({ value, set, countMax, ...inputProps }: NumberProps
 
   const expectation =
     countMax === undefined ? 'a plain number, such as 1000 or 0.5' : `a whole number up to ${countMax}`
+  const advice = withUnit(invalidText)?.problem ?? `Write ${expectation}.`
   return (
     <>
       <TextInput
@@ -119,7 +124,7 @@ export function NumberInput({ value, set, countMax, ...inputProps }: NumberProps
         set={setFromText}
         inputMode={countMax === undefined ? 'text' : 'numeric'}
       />
-      {invalidText !== '' && <Problem text={`"${invalidText}" was not applied. Write ${expectation}.`} />}
+      {invalidText !== '' && <Problem text={`"${invalidText}" was not applied. ${advice}`} />}
     </>
   )
 }

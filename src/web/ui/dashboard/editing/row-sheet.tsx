@@ -63,10 +63,10 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
       />
       <Setting label="Position" isGroup>
         {/* A disabled button would lose the focus */}
-        <Button icon={ArrowUp} aria-disabled={position === 0} onClick={() => move(-1)}>
+        <Button icon={ArrowUp} isRepeatable aria-disabled={position === 0} onClick={() => move(-1)}>
           Move up
         </Button>
-        <Button icon={ArrowDown} aria-disabled={position === rows.length - 1} onClick={() => move(1)}>
+        <Button icon={ArrowDown} isRepeatable aria-disabled={position === rows.length - 1} onClick={() => move(1)}>
           Move down
         </Button>
       </Setting>

@@ -144,9 +144,10 @@ function OneAlert({ row, common, ...shared }: SharedProps & Readonly<{ row: Row;
 
 /** The receivers of these alerts, or why they are not notified. All rows must be suppressed for the same reason. */
 function Delivery({ rows, lost, notifiedMs, known }: SharedProps & Readonly<{ rows: readonly Row[] }>) {
+  const { fate, muting } = rows[0]!
+  if (fate !== 'active') return <Suppression alert={muting!} known={known} />
   const sent = rows.flatMap((row) => row.sent ?? [])
   if (sent.length === 0) return null
-  if (rows[0]!.fate !== 'active') return <Suppression alert={sent[0]!} known={known} />
 
   const names = [...new Set(sent.flatMap(({ receivers }) => receivers.map(({ name }) => name)))]
   const failure = sent.map(({ fingerprint }) => lost.get(fingerprint)).find((decision) => decision !== undefined)

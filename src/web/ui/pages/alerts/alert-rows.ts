@@ -2,9 +2,18 @@
 //
 // A row is one alert. A line is one entry of the list: a single row, or many similar rows folded together.
 import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
+import type { SilencedPendingAlert } from '../../../../../protocols/http/pending-silences.ts'
 import type { AlertData, RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { alertForMs, forAnnotation } from '../../alerts/hold-duration.ts'
-import { fateOf, finderOf, type Fate, summaryTextOf, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
+import {
+  fateOf,
+  finderOf,
+  type Fate,
+  type Muting,
+  pendingMutingFinder,
+  summaryTextOf,
+  type SentAlert,
+} from '../../alerts/alerts-of-alertmanager.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.ts'
 
@@ -15,6 +24,8 @@ export type Row = Readonly<{
   expr: string
   /** The same alert in the Alertmanager, if it has arrived there. */
   sent: SentAlert | undefined
+  /** What mutes the alert, or would mute a pending one. */
+  muting: Muting | undefined
   fate: Fate | 'acknowledged'
   /** When the alert entered its current state. For a firing alert, that is when it fired, not when it was pending. */
   sinceMs: number
@@ -28,7 +39,9 @@ export function rowsOf(
   sent: readonly SentAlert[],
   incidents: readonly ListedIncident[] = [],
   isAcknowledged: (alert: SentAlert) => boolean = () => false,
+  silencedPending: readonly SilencedPendingAlert[] = [],
 ): readonly Row[] {
+  const findPendingMuting = pendingMutingFinder(silencedPending)
   const findSentAlert = finderOf(sent)
   // An incident is a recorded occurrence of an alert, and has its exact times. Incidents of alerts that other servers
   // posted are skipped
@@ -38,8 +51,9 @@ export function rowsOf(
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
     .map(({ alert, rule }) => {
       const sentAlert = findSentAlert(alert.labels)
-      let fate: Row['fate'] = 'active'
-      if (sentAlert !== undefined) fate = isAcknowledged(sentAlert) ? 'acknowledged' : fateOf(sentAlert)
+      const muting = sentAlert ?? findPendingMuting(alert.labels)
+      let fate: Row['fate'] = muting === undefined ? 'active' : fateOf(muting)
+      if (sentAlert !== undefined && isAcknowledged(sentAlert)) fate = 'acknowledged'
 
       // Incidents are loaded separately, so a new alert may not have one yet
       const incident = findIncident(alert.labels)
@@ -52,6 +66,7 @@ export function rowsOf(
         alert,
         expr: rule.query,
         sent: sentAlert,
+        muting,
         fate,
         sortKey: sortKeyOf(alert, fate),
         sinceMs: alert.state === 'firing' ? firedMs : activeMs,

@@ -10,7 +10,7 @@ import {
   type MarkRequest,
   type UnmarkRequest,
 } from '../../../../../protocols/http/availability/maintenance.ts'
-import { remember, remembered } from '../../browser/remembered.ts'
+import { ownName, rememberOwnName } from '../../browser/own-name.ts'
 import { Button } from '../../design/button.tsx'
 import { Dialog, DialogActions } from '../../design/dialog.tsx'
 import { Problem } from '../../design/notice.tsx'
@@ -63,7 +63,7 @@ type Props = Callbacks &
   }>
 
 function SignedDialog({ title, action, send, changed, close, children }: Props) {
-  const [author, setAuthor] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
+  const [author, setAuthor] = useState(ownName)
   const [reason, setReason] = useState('')
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
@@ -72,7 +72,7 @@ function SignedDialog({ title, action, send, changed, close, children }: Props) 
     setSending(true)
     try {
       await send({ author, reason })
-      remember('author', author)
+      rememberOwnName(author)
       changed()
       close()
     } catch (thrown) {
@@ -94,6 +94,7 @@ function SignedDialog({ title, action, send, changed, close, children }: Props) 
           Reason
           <input
             required
+            pattern=".*\S.*"
             value={reason}
             maxLength={maintenanceLimits.reasonLengthMax}
             onInput={(event) => setReason(event.currentTarget.value)}
@@ -103,6 +104,7 @@ function SignedDialog({ title, action, send, changed, close, children }: Props) 
           Your name
           <input
             required
+            pattern=".*\S.*"
             value={author}
             maxLength={maintenanceLimits.authorLengthMax}
             readOnly={caller !== null}

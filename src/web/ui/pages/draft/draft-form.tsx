@@ -11,6 +11,9 @@ import { Choice } from '../../design/choices.tsx'
 import { Expression } from '../../parts/expression.tsx'
 import { withComparison, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
 import { useForm } from '../../browser/drafts.ts'
+import { useUnsaved } from '../../navigation/unsaved.ts'
+import { isDuration, normalDuration } from '../../time/typed-duration.ts'
+import { readRuleThreshold } from './draft-threshold.ts'
 import styles from './draft-form.module.css'
 
 const operatorNames = {
@@ -52,12 +55,15 @@ function splitRule(rule: DraftRule, comparison: Props['comparison'], isCondition
 }
 
 /** @param opened the fields with which the form was opened. */
-function joinFields({ query, operator, threshold, ...otherFields }: Fields, opened: Fields): DraftRule {
+function joinFields({ query, operator, threshold, ...typed }: Fields, opened: Fields): DraftRule {
+  const otherFields = { ...typed, for: normalDuration(typed.for), keepFiringFor: normalDuration(typed.keepFiringFor) }
   // Joining the parts again may spell them differently, so an untouched comparison keeps its text
   const isUntouched =
     threshold !== '' && query === opened.query && operator === opened.operator && threshold === opened.threshold
   if (isUntouched) return { ...otherFields, expr: opened.expr }
-  return { ...otherFields, expr: operator === anyResult ? query : withComparison(query, operator, threshold) }
+
+  const number = String(readRuleThreshold(threshold, query)?.value ?? threshold)
+  return { ...otherFields, expr: operator === anyResult ? query : withComparison(query, operator, number) }
 }
 
 /** The state of the form: what the user has typed, and whether that differs from the rule of the last backtest. */
@@ -81,11 +87,18 @@ function useFields({ rule, comparison, isCondition }: Props) {
   }
 }
 
+const durationProblem = 'Write a duration with its unit, such as 5m or 1h 30m.'
+
+/** A ref for an input. While there is a problem, the browser shows it instead of submitting the form. */
+const refusing = (problem: string | null) => (input: HTMLInputElement | null) => input?.setCustomValidity(problem ?? '')
+
 export function DraftForm(props: Props) {
   const { submit, setEdited, children } = props
   const { fields, typedRule, isEdited, change, markSubmitted } = useFields(props)
   const { query, operator, threshold } = fields
   useLayoutEffect(() => setEdited(isEdited), [isEdited])
+  useUnsaved({ isUnsaved: () => isEdited })
+  const withUnit = operator === anyResult ? null : readRuleThreshold(threshold, query)
 
   const durationField = (field: 'for' | 'keepFiringFor', text: string) => (
     <label>
@@ -93,8 +106,7 @@ export function DraftForm(props: Props) {
       <input
         value={fields[field]}
         placeholder="0s"
-        pattern="\s*(0|(\d+(ms|[smhdwy]))+)\s*"
-        title="A duration such as 5m or 1h30m"
+        ref={refusing(fields[field].trim() === '' || isDuration(fields[field]) ? null : durationProblem)}
         onInput={(event) => change({ [field]: event.currentTarget.value })}
       />
     </label>
@@ -138,7 +150,8 @@ export function DraftForm(props: Props) {
               <input
                 required
                 pattern="[^,]*"
-                title="A number such as 0.9, without commas"
+                title="A number such as 0.9, 80% or 5GB, without commas"
+                ref={refusing(withUnit?.problem ?? null)}
                 value={threshold}
                 onInput={(event) => change({ threshold: event.currentTarget.value })}
               />
@@ -155,6 +168,11 @@ export function DraftForm(props: Props) {
             />
           </label>
         </div>
+        {withUnit !== null && (
+          <p class="hint small" aria-live="polite">
+            {withUnit.problem ?? `${threshold.trim()} is read as ${withUnit.value}.`}
+          </p>
+        )}
         <div class={styles.pairs}>
           <PairFields what="label" pairs={fields.labels} set={(labels) => change({ labels })} />
           <PairFields what="annotation" pairs={fields.annotations} set={(annotations) => change({ annotations })} />

@@ -91,7 +91,7 @@ export function withComparison(query: string, operator: string, threshold: strin
 }
 
 /** PromQL's strings in double quotes, single quotes and backticks, and its comments. */
-const stringsAndComments = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g
+export const stringsAndComments = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g
 
 /** The text outside of all parentheses. Each parenthesis becomes a space. */
 function outsideParentheses(code: string): string {

@@ -10,6 +10,15 @@ import { useManualSearch } from './use-search.ts'
 
 const hitsMax = 30
 
+/** The arrow keys move between the results. */
+function moveFocus(event: KeyboardEvent): void {
+  const item = (event.target as Element).closest('li')
+  const next = { ArrowDown: item?.nextElementSibling, ArrowUp: item?.previousElementSibling }[event.key]
+  if (!next) return
+  event.preventDefault()
+  next.querySelector('a')!.focus()
+}
+
 export function SearchResults({ query }: Readonly<{ query: string }>) {
   const search = useManualSearch({ isWanted: true })
   // `answer` is the search function, once its index has loaded. In a hit's `excerpt`, the odd pieces are the matches
@@ -28,7 +37,7 @@ export function SearchResults({ query }: Readonly<{ query: string }>) {
           Try another word, or the name of a flag, a metric or an alert.
         </Empty>
       )}
-      <ol class={styles.hits}>
+      <ol class={styles.hits} data-results onKeyDown={moveFocus}>
         {hits?.map(({ target, title, excerpt }) => (
           <li key={target} class="box">
             <a href={manualLink(target)}>{title}</a>

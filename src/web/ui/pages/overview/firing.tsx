@@ -28,7 +28,10 @@ export function useAlerts() {
   const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
   const incidents = useActiveIncidents()
   const rules = loaded.answer?.data.groups.flatMap((group) => group.rules) ?? []
-  const all = useMemo(() => rowsOf(rules, known.alerts, incidents, isAcknowledged), [loaded.answer, known, incidents])
+  const all = useMemo(
+    () => rowsOf(rules, known.alerts, incidents, isAcknowledged, known.silencedPending),
+    [loaded.answer, known, incidents],
+  )
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
   return { loaded, rules, sources, known, reload, all, firing }
 }

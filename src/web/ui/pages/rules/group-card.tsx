@@ -28,6 +28,7 @@ import { durationOf } from '../../time/times.ts'
 import { draftOfRule } from '../draft/draft-rule.ts'
 import { EmptySelectors, hasVanished } from './empty-selectors.tsx'
 import { groupLink, savesRules } from './requests.ts'
+import { SavedRuleButtons } from './saved-rule-buttons.tsx'
 import styles from './rule-list.module.css'
 
 export type Group = RulesData['groups'][number]
@@ -44,7 +45,7 @@ type Props = Readonly<{
   rules: readonly Rule[]
   /** Whether the card is unfolded by default. */
   opens: boolean
-  /** Called after an evaluation or pause that the user requested. */
+  /** Called after an evaluation, pause or deletion that the user requested. */
   ordered: () => void
 }>
 
@@ -142,7 +143,13 @@ export function GroupCard({ group, rules, opens, ordered: onOrderDone }: Props) 
           <>
             <List>
               {shownRules.map((rule, i) => (
-                <RuleRow key={`${i} ${rule.name}`} group={group} rule={rule} />
+                <RuleRow
+                  key={`${i} ${rule.name}`}
+                  group={group}
+                  rule={rule}
+                  isEditable={isEditable && rule.builtIn !== true}
+                  changed={onOrderDone}
+                />
               ))}
             </List>
             {showMoreButton !== null && <CardNote>{showMoreButton}</CardNote>}
@@ -153,7 +160,9 @@ export function GroupCard({ group, rules, opens, ordered: onOrderDone }: Props) 
   )
 }
 
-function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
+type RowProps = Readonly<{ group: Group; rule: Rule; isEditable: boolean; changed: () => void }>
+
+function RuleRow({ group, rule, isEditable, changed }: RowProps) {
   const [showsAnnotations, setShowsAnnotations] = useState(false)
   const annotations = rule.type === 'alerting' ? Object.entries(rule.annotations) : []
   return (
@@ -187,7 +196,7 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
           />
         )}
         <CopyButton text={rule.query} label="Copy the expression" />
-        {rule.type === 'alerting' && (
+        {rule.type === 'alerting' && !isEditable && (
           <LinkButton kind="plain" isSmall icon={FlaskConical} href={backtestLink(group, rule)}>
             Backtest
           </LinkButton>
@@ -195,6 +204,7 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
         <LinkButton kind="plain" isSmall icon={ChartLine} href={queryLink(rule.query)}>
           Graph
         </LinkButton>
+        {isEditable && <SavedRuleButtons group={group} rule={rule} changed={changed} />}
       </span>
       <div class={styles.body}>
         <pre>

@@ -62,3 +62,9 @@ export async function saveRule(
   const headers = { ...tenantHeader(tenant), ...(replaced !== null && preconditionHeaders(replaced.version)) }
   return parseData(await exchange('POST', `${savedRulesPath(namespace)}?index=${replaced?.index ?? ''}`, text, headers))
 }
+
+export const deleteRule = ({ tenant, namespace, name }: GroupAddress, { version, index }: SavedRuleData) =>
+  exchange('DELETE', `${savedRulesPath(namespace, name)}?index=${index}`, noBody, {
+    ...tenantHeader(tenant),
+    ...preconditionHeaders(version),
+  })

@@ -22,21 +22,27 @@ import { maintenanceNote } from './maintenance-inputs.tsx'
 import { cronText, windowText } from './recurrence.ts'
 import { Warnings } from './schedule-warnings.tsx'
 import styles from './silences.module.css'
+import { SkipDayDialog } from './skip-day-dialog.tsx'
 
 /** A change that cannot be undone, and therefore waits for a confirmation. */
 type Question = Readonly<{ action: string; text: string; send: () => Promise<unknown> }>
 
 /** `run` sends a confirmed change, and reloads the list. */
-type Props = Readonly<{ schedules: readonly ScheduleResponse[]; run: (send: Question['send']) => void }>
+type Props = Readonly<{
+  schedules: readonly ScheduleResponse[]
+  run: (send: Question['send']) => void
+  reload: () => void
+}>
 
-export function ScheduleList({ schedules, run }: Props) {
+export function ScheduleList({ schedules, run, reload }: Props) {
+  const [toSkip, setToSkip] = useState<ScheduleResponse | null>(null)
   const [question, ask] = useState<Question | null>(null)
   return (
     <section class={styles.container}>
       <h2>Schedules</h2>
       <List>
         {schedules.map((schedule) => (
-          <ScheduleRow key={schedule.id} schedule={schedule} ask={ask} />
+          <ScheduleRow key={schedule.id} schedule={schedule} ask={ask} skipLater={() => setToSkip(schedule)} />
         ))}
       </List>
       {question !== null && (
@@ -44,11 +50,14 @@ export function ScheduleList({ schedules, run }: Props) {
           {question.text}
         </Sure>
       )}
+      {toSkip !== null && <SkipDayDialog schedule={toSkip} changed={reload} close={() => setToSkip(null)} />}
     </section>
   )
 }
 
-function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; ask: (question: Question) => void }>) {
+type RowProps = Readonly<{ schedule: ScheduleResponse; ask: (question: Question) => void; skipLater: () => void }>
+
+function ScheduleRow({ schedule, ask, skipLater }: RowProps) {
   const { id, matchers, cron, duration, timezone, lastDay, comment, createdBy, next, skipped = [] } = schedule
   // `next` has the first three windows that are not over. Later ones are listed only if they are skipped
   const laterSkipped = skipped.filter(({ startsAt }) => !next.some((window) => window.startsAt === startsAt))
@@ -128,6 +137,11 @@ function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; a
             </div>
           )
         })}
+        {may('silence') && next.length > 0 && (
+          <div>
+            <Button kind="link" onClick={skipLater} children="Skip a later day …" />
+          </div>
+        )}
       </div>
       <div class={styles.actions}>
         {may('silence') && (

@@ -4,9 +4,8 @@
 import { useState } from 'preact/hooks'
 import { isScheduleId } from '../../../../../protocols/http/schedules.ts'
 import { matchersText, type Matcher } from '../../alerts/matchers.ts'
-import { RowDialog } from '../../alerts/row-dialog.tsx'
 import { Button } from '../../design/button.tsx'
-import { DialogActions } from '../../design/dialog.tsx'
+import { Dialog, DialogActions } from '../../design/dialog.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
 import { messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
@@ -27,7 +26,7 @@ export function SilenceDialog({ matchers, close }: { matchers: readonly Matcher[
   const onFormDone = (id: string): void => (id === '' ? close() : setCreatedId(id))
 
   return (
-    <RowDialog title="New silence" close={close}>
+    <Dialog title="New silence" close={close}>
       <Problem text={problem} />
       <div role="status">
         {createdId !== null && (
@@ -44,6 +43,6 @@ export function SilenceDialog({ matchers, close }: { matchers: readonly Matcher[
           </Button>
         </DialogActions>
       )}
-    </RowDialog>
+    </Dialog>
   )
 }

@@ -22,9 +22,10 @@ import { matchersText, matcherText, operatorOf, readMatchers, type Matcher } fro
 import { Button } from '../../design/button.tsx'
 import { Label, Labels } from '../../design/labels.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
-import { remember, remembered } from '../../browser/remembered.ts'
+import { ownName, rememberOwnName } from '../../browser/own-name.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { chosenZone, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
+import { normalDuration } from '../../time/typed-duration.ts'
 import { openMatcherOf } from './known-values.ts'
 import {
   maintenanceFieldsOf,
@@ -100,7 +101,8 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
     timeChanges: (template === undefined ? {} : { duration: template.schedule.duration }) as Partial<TimeFields>,
     repeat: initial.repeat,
     recurrenceFields: initial.fields,
-    author: source?.createdBy ?? remembered('author') ?? '',
+    // Not the author of `source`: a change is recorded under the name of the user who makes it
+    author: ownName(),
     why: source?.comment ?? comment,
     // Null until the user changes it, so that it follows the choice of a schedule
     maintenance: null as MaintenanceFields | null,
@@ -113,7 +115,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   const times = silenceTimes(stored, timeChanges, nowMs())
   const invalidField = 'invalidField' in times ? times.invalidField : null
   // A user who is signed in cannot choose another name
-  const author = caller === null ? fields.author : caller.name || 'anonymous'
+  const author = caller === null ? fields.author : ownName()
   const close = (createdId: string): void => {
     discard()
     done(createdId)
@@ -128,7 +130,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   const isOnce = repeat === 'once'
   const { timezone, firstDay, lastDay } = recurrenceFields
   const cron = cronOf(repeat, recurrenceFields)
-  const recurrence: Recurrence = { cron, duration: duration.trim(), timezone, firstDay, lastDay }
+  const recurrence: Recurrence = { cron, duration: normalDuration(duration), timezone, firstDay, lastDay }
   const preview = usePreview(isOnce || cron === '' || durationMs === null ? null : recurrence)
 
   const changeTimes = (changes: Partial<TimeFields>): void => change({ timeChanges: { ...timeChanges, ...changes } })
@@ -149,7 +151,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
     fields.maintenance === null ? source?.annotations : withMaintenanceFields(givenAnnotations, maintenance)
   const isAcknowledgement = stored !== null && acknowledgementMarkOf(stored) !== null
 
-  const commonFields = { matchers, createdBy: author, comment: why, annotations }
+  const commonFields = { matchers, createdBy: author.trim(), comment: why.trim(), annotations }
   /** Returns the id for `done`. */
   const saveSilence = async (): Promise<string> => {
     // Calculated again, because the start may have passed since the last rendering
@@ -165,7 +167,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   const send = async (): Promise<void> => {
     setSending(true)
     try {
-      remember('author', author)
+      rememberOwnName(author)
       const createdId = isOnce ? await saveSilence() : await saveSchedule({ ...commonFields, ...recurrence }, template)
       close(createdId)
     } catch (thrown) {
@@ -181,8 +183,8 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
     !isOnce && cron === '' && recurrenceInputNames[repeat],
     isOnce && invalidField === 'start' && `a start in the future, such as ${exampleStart()}`,
     isDurationInvalid && 'a duration such as 2h',
-    author === '' && 'your name',
-    why === '' && 'a comment',
+    author.trim() === '' && 'your name',
+    why.trim() === '' && 'a comment',
   ].filter((description) => description !== false)
   const isReady = missing.length === 0
 
@@ -198,6 +200,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   return (
     <form
       class="form"
+      onReset={discard}
       onSubmit={(event) => {
         event.preventDefault()
         if (isReady && !isSending) void send()

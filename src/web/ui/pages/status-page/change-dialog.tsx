@@ -1,4 +1,4 @@
-// A dialog with a form that changes the status page. It stays open and shows the error if the server refuses.
+// A dialog with a form that sends a change. It stays open and shows the error if the server refuses.
 import type { ComponentChildren } from 'preact'
 import { Button } from '../../design/button.tsx'
 import { Dialog, DialogActions } from '../../design/dialog.tsx'
@@ -9,6 +9,7 @@ type Props = Readonly<{
   title: string
   /** The label of the button that sends the form. */
   action: string
+  isDanger?: boolean
   send: () => Promise<unknown>
   /** Called after each attempt, because even a failed one may have changed something. */
   changed: () => void
@@ -16,7 +17,7 @@ type Props = Readonly<{
   children: ComponentChildren
 }>
 
-export function ChangeDialog({ title, action, send, changed, close, children }: Props) {
+export function ChangeDialog({ title, action, isDanger = false, send, changed, close, children }: Props) {
   const { isBusy, problem, run } = useChange()
   const submit = (event: Event): void => {
     event.preventDefault()
@@ -29,7 +30,7 @@ export function ChangeDialog({ title, action, send, changed, close, children }: 
         <Problem text={problem} />
         <DialogActions>
           <Button onClick={close}>Cancel</Button>
-          <Button type="submit" kind="primary" aria-busy={isBusy}>
+          <Button type="submit" kind={isDanger ? 'danger' : 'primary'} aria-busy={isBusy}>
             {action}
           </Button>
         </DialogActions>

@@ -10,6 +10,7 @@ import {
 import { noTeam, settingsByKind } from '../../../../../protocols/http/targets/target-settings.ts'
 import { formOf, type Envelope, type Parameters } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
+import { normalDuration } from '../../time/typed-duration.ts'
 
 export type Fields = Required<TargetSettings>
 export type Option = Exclude<keyof Fields, 'target'>
@@ -69,10 +70,13 @@ export const alertOptionsFor = (fields: Fields): readonly Option[] => [
   ...settingsByKind[kindOf(fields)],
 ]
 
+const durationOptions: readonly Option[] = ['every', 'grace', 'downAfter', 'interval', 'timeout', 'slowAbove']
+
 /** Leaves out what was typed into fields that the form no longer shows. */
 export function settingsOf(fields: Fields): TargetSettings {
   const options = [...optionsFor(fields), ...alertOptionsFor(fields)].map((option) => {
     const value = fields[option]
+    if (durationOptions.includes(option)) return [option, normalDuration(String(value))] as const
     // Spaces may be a part of a keyword
     return [option, typeof value === 'string' && option !== 'keyword' ? value.trim() : value] as const
   })

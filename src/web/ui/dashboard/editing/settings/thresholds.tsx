@@ -59,6 +59,7 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
                 <NumberInput
                   label={`Threshold ${i}`}
                   value={step.value}
+                  unit={isPercentage ? 'percent' : (unit ?? '')}
                   isBusy={isBusy}
                   set={(value) => set(steps.with(i, { ...step, value }))}
                 />

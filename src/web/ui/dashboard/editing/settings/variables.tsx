@@ -8,6 +8,7 @@ import { Choice } from '../../../design/choices.tsx'
 import { Problem } from '../../../design/notice.tsx'
 import { useApi } from '../../../server/load.ts'
 import { durationMs } from '../../../time/times.ts'
+import { normalDuration } from '../../../time/typed-duration.ts'
 import type { Draft } from '../draft.ts'
 import { CheckField, Setting, TextField } from '../fields.tsx'
 import { Card, Group } from '../sheet.tsx'
@@ -39,6 +40,10 @@ export const Variables = ({ draft, variables }: Readonly<{ draft: Draft; variabl
 const optionsText = ({ options }: VariableData): string =>
   options.map(({ text, value }) => (text === value ? value : `${text} : ${value}`).replaceAll(',', '\\,')).join(', ')
 
+/** Intervals are inserted into queries, so they need PromQL's syntax. */
+const normalContent = (type: VariableType, text: string): string =>
+  type === 'interval' ? text.split(',').map(normalDuration).join(', ') : text
+
 function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: VariableData }>) {
   const { name, kind, isMulti, options } = variable
   const { isBusy } = draft
@@ -60,7 +65,7 @@ function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: Variab
           label={formsByType[type].field}
           value={edit.query}
           isBusy={isBusy}
-          set={(query) => draft.type({ ...edit, query })}
+          set={(query) => draft.type({ ...edit, query: normalContent(type, query) })}
         />
       )}
       {invalidInterval !== undefined && <Problem text={`"${invalidInterval.value}" is not a duration such as 5m.`} />}
@@ -93,7 +98,7 @@ function NewVariable({ draft, takenNames }: Readonly<{ draft: Draft; takenNames:
   const add = (event: Event): void => {
     event.preventDefault()
     const queryArguments = [content, label].filter((part) => part !== '')
-    const query = isQuery ? `label_values(${queryArguments.join(', ')})` : content
+    const query = isQuery ? `label_values(${queryArguments.join(', ')})` : normalContent(type, content)
     draft.apply({ kind: 'variable', name, type, query, isMulti: formsByType[type].allowsSeveral })
     discard()
   }
