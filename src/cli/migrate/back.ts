@@ -9,10 +9,7 @@ import { hasDenseBlocks } from '../../storage/data-directory/dense-mark.ts'
 import { isRunning } from '../../core/ports/systemd.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
 import { blockNames, deleteBlock } from '../../storage/tsdb/block/directory.ts'
-import { parseEnvironmentFile } from '../init/environment-file.ts'
-import { splitWords } from '../init/systemd-words.ts'
 import { program } from '../init/service.ts'
-import { flagsFile } from '../init/setup.ts'
 import { serverOf } from '../tool/api-client.ts'
 import { refuseHive } from '../tool/tsdb/export.ts'
 import { transferAlertmanagerState } from './alertmanager-state.ts'
@@ -31,8 +28,8 @@ import {
   type Plan,
 } from './plan.ts'
 import { restorePrivateFiles } from './private-files.ts'
-import { shortRetentionWarnings } from './short-retention.ts'
-import { checkSpaceForReturn, retentionBytesOf } from './space.ts'
+import { shortRetentions } from './short-retention.ts'
+import { checkSpaceForReturn } from './space.ts'
 import type { Step } from './steps.ts'
 import { startOldServices, stopOldServices, stopPromhive } from './switching.ts'
 
@@ -49,8 +46,15 @@ export function enterPhaseIfPossible(context: Context, migration: Migration, pha
   }
 }
 
-/** Throws if the old services could not take over. Changes nothing. */
-export async function checkWayBack(context: Context, plan: Plan): Promise<void> {
+/**
+ * Throws if the old services could not take over. Changes nothing.
+ * @param acceptsLosses whether Prometheus may delete samples because its retention is shorter.
+ */
+export async function checkWayBack(
+  context: Context,
+  plan: Plan,
+  { acceptsLosses }: Readonly<{ acceptsLosses: boolean }>,
+): Promise<void> {
   for (const service of oldServices(plan)) {
     const isInstalled =
       existsSync(service.executable) && (await context.systemd.properties(service.unit))['LoadState'] === 'loaded'
@@ -69,22 +73,20 @@ export async function checkWayBack(context: Context, plan: Plan): Promise<void> 
 
   for (const line of await endingChecksWarnings(context)) context.print(line)
 
-  try {
-    for (const warning of shortRetentionWarnings(context.disk, samples, argumentsAtMove(plan))) context.print(warning)
-    const retentionBytes = retentionBytesOf(argumentsAtMove(plan))
-    const spaceNotes = await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory, retentionBytes)
-    for (const line of spaceNotes) context.print(line)
-  } catch (thrown) {
+  const warnIfDown = async (thrown: unknown): Promise<null> => {
     // While Promhive is down, nothing monitors. The old services must then start even without the newest samples
     if (await isRunning(context.systemd, promhiveUnit)) throw thrown
     context.print(`WARNING: ${messageOf(thrown)}`)
+    return null
   }
-}
+  const space = await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory).catch(warnIfDown)
+  for (const line of space?.lines ?? []) context.print(line)
 
-/** Promhive's first flags, which were translated from those of the old services. */
-function argumentsAtMove({ files }: Plan): string[] {
-  const text = files.find(({ path }) => path.endsWith(flagsFile))?.text ?? ''
-  return splitWords(parseEnvironmentFile(text).variables.get('ARGS') ?? '')
+  const retentionProblems = (await shortRetentions(context, plan, space?.grownBytes ?? null).catch(warnIfDown)) ?? []
+  if (retentionProblems.length === 0) return
+  const loss = `Prometheus would delete the oldest samples when it starts. ${retentionProblems.join(' ')}`
+  if (!acceptsLosses) throw refusal(`${loss} Raise that for ${plan.prometheus.unit}, or give --accept-losses`)
+  context.print(`WARNING: ${loss}`)
 }
 
 /**

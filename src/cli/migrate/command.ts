@@ -22,6 +22,7 @@ export function migrateCommand(): Command {
         "free disk space: remove Prometheus' old copy of the samples that Promhive has taken over",
       ).conflicts('back'),
     )
+    .option('--accept-losses', 'with --back: let Prometheus delete the samples that exceed its retention')
     .option('--yes', 'do not ask for confirmation')
     .option('--dry-run', 'check and print the plan; change nothing')
     .addOption(forMove('--accept-differences', 'keep Promhive running even if the final comparison finds differences'))

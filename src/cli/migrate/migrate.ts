@@ -91,7 +91,8 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   // If the old services may have stored data since the copy too, both sides are merged and then copied again
   const needsMerge = hasNewData && !(await isCopyCurrent(context, migration))
   if (needsMerge) {
-    await checkWayBack(context, migration.plan)
+    // Prometheus starts on the merged samples only if the move fails again
+    await checkWayBack(context, migration.plan, { acceptsLosses: true })
     migration.phase = 'copying'
   }
   const steps = [...(needsMerge ? [mergeStep(context, migration)] : []), ...moveSteps(context, migration, options)]
@@ -182,7 +183,7 @@ async function goBack(context: Context, migration: Migration | null, options: Mi
     await runSteps(context, steps)
     await cleanUp(context, plan, { keepsData: true })
   } else {
-    await checkWayBack(context, plan)
+    await checkWayBack(context, plan, { acceptsLosses: options.acceptLosses === true })
     const preparations = preparingSteps(context, plan)
     if (!(await confirm(context, [...preparations, ...backSteps(context, migration)], options))) return
     await runSteps(context, preparations)

@@ -21,6 +21,7 @@ export type MigrateFlags = Readonly<{
   yes?: true
   dryRun?: true
   acceptDifferences?: true
+  acceptLosses?: true
   keepAlertmanager?: true
   prometheusUnit?: string
   alertmanagerUnit?: string

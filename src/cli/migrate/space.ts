@@ -91,16 +91,15 @@ export async function checkSpaceForMove(host: Host, { from, to, owner, retention
   return lines
 }
 
-/**
- * Returns lines to print with the plan, or throws if the space is short.
- * @param retentionBytes Prometheus' size limit; 0 if it has none.
- */
-export async function checkSpaceForReturn(
-  host: Host,
-  from: string,
-  to: string,
-  retentionBytes: number,
-): Promise<string[]> {
+type SpaceForReturn = Readonly<{
+  /** To be printed with the plan. */
+  lines: readonly string[]
+  /** The size of Prometheus' data once dense blocks are converted; null if there are none. */
+  grownBytes: number | null
+}>
+
+/** Throws if the space is short. */
+export async function checkSpaceForReturn(host: Host, from: string, to: string): Promise<SpaceForReturn> {
   const { disk } = host
   const plan = plannedBlocks(disk, from, to)
   // Promhive's log and snapshots become blocks, which are smaller
@@ -109,15 +108,12 @@ export async function checkSpaceForReturn(
   const { summary, neededBytes, freeBytes } = estimateSpace(host, to, blockBytes, headBytes)
   if (neededBytes > freeBytes) throw refusal(`${summary} Make room there`)
   // Dense blocks have Promhive's own, smaller format, and are rewritten for Prometheus
-  if (!plan.some(({ block }) => isDense(block.meta))) return [summary]
+  if (!plan.some(({ block }) => isDense(block.meta))) return { lines: [summary], grownBytes: null }
 
   const presentBytes = sizeOf(to, [...blockNames(disk, to), ...headFolders])
   const totalBytes = plan.reduce((sum, { bytes }) => sum + bytes, presentBytes + headBytes)
   const growth = `Dense blocks grow in Prometheus' format, so its data will take about ${mebibytes(totalBytes)}.`
-  const warning =
-    `WARNING: before the move, Prometheus had a retention size of ${mebibytes(retentionBytes)}. ` +
-    'Raise it first, or Prometheus deletes its oldest blocks when it starts.'
-  return retentionBytes > 0 && totalBytes > retentionBytes ? [summary, growth, warning] : [summary, growth]
+  return { lines: [summary, growth], grownBytes: totalBytes }
 }
 
 function plannedBlocks(disk: Disk, from: string, to: string): PlannedBlock[] {

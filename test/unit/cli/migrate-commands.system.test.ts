@@ -294,18 +294,49 @@ describe('--finish', () => {
   })
 })
 
-it.each([
-  { flags: [], isWarned: true },
-  { flags: ['--storage.tsdb.retention.time=1y'], isWarned: false },
-])('--back warns of history that Prometheus will delete: $flags', async ({ flags, isWarned }) => {
-  const machine = await monitoredMachine({ flags })
-  await machine.migrate()
-  const samples = [[machine.written.times[0] - 200 * 86_400_000, 1]]
-  writeBlock(machine.host.disk, `${machine.root}/var/lib/promhive`, [{ labels: { __name__: 'old' }, samples }], {
-    ulid: ulidFrom(1, 'old'),
+describe('--back with more history than Prometheus keeps', () => {
+  const refusal = /20\d days of samples, but the --storage.tsdb.retention.time of Prometheus is 15d.*--accept-losses/
+
+  async function machineWithHistory(flags: string[] = []) {
+    const machine = await monitoredMachine({ flags })
+    await machine.migrate()
+    const samples = [[machine.written.times[0] - 200 * 86_400_000, 1]]
+    writeBlock(machine.host.disk, `${machine.root}/var/lib/promhive`, [{ labels: { __name__: 'old' }, samples }], {
+      ulid: ulidFrom(1, 'old'),
+    })
+    return machine
+  }
+
+  it('is refused until the loss is accepted', async () => {
+    const machine = await machineWithHistory()
+    await expect(machine.migrate(back)).rejects.toThrow(refusal)
+    await expectServices(machine, promhive)
+
+    expect(await machine.migrate({ ...back, acceptLosses: true })).toMatch(/WARNING: Prometheus would delete/)
+    await expectServices(machine, oldUnits)
   })
-  const warning = /WARNING: Promhive has 20\d days of samples, but Prometheus had a retention of 15d[^]*==> Stop/
-  expect(warning.test(await machine.migrate(back))).toBe(isWarned)
+
+  it.each([
+    ['ExecStart=\nExecStart=/bin/prometheus --storage.tsdb.retention.time 1y', false],
+    ['ExecStart=\nExecStart=/bin/prometheus --storage.tsdb.retention=1y', false],
+    ['EnvironmentFile=-/etc/default/prometheus\nExecStart=\nExecStart=/bin/prometheus $ARGS', false],
+    ['Environment=TIME=1y\nExecStart=\nExecStart=/bin/prometheus --storage.tsdb.retention.time=${TIME}', false],
+    ['ExecStart=\nExecStart=/bin/prometheus --storage.tsdb.retention.size=1GB', false],
+    ['ExecStart=\nExecStart=/bin/prometheus --storage.tsdb.retention.time=15d', true],
+    ['ExecStart=\nExecStart=/bin/start.sh --storage.tsdb.retention.time=1y', true],
+  ])('after the unit has got %j, is refused: %s', async (dropIn, isRefused) => {
+    const machine = await machineWithHistory()
+    machine.write('/etc/default/prometheus', 'ARGS="--web.enable-lifecycle --storage.tsdb.retention.time=1y"')
+    machine.write('/etc/systemd/system/prometheus.service.d/override.conf', dropIn)
+    const outcome = await machine.migrate({ ...back, dryRun: true }).catch(({ message }) => message)
+    expect(outcome).toMatch(isRefused ? refusal : /^(?![^]*would delete)[^]*This was a dry run/)
+  })
+
+  it('goes ahead if Prometheus has always kept that much', async () => {
+    const machine = await machineWithHistory(['--storage.tsdb.retention.time=1y'])
+    expect(await machine.migrate(back)).not.toContain('would delete')
+    await expectServices(machine, oldUnits)
+  })
 })
 
 it('--back names the checks that will end', async () => {
@@ -350,7 +381,9 @@ describe('after a conversion to dense blocks', () => {
     await expectServices(machine, promhive)
 
     machine.mounts.set(machine.root, withFree(2))
-    expect(await machine.migrate(back)).toMatch(/WARNING.*retention size[^]*==> Copy the dense.*\n==> Stop/)
+    await expect(machine.migrate(back)).rejects.toThrow('--storage.tsdb.retention.size of Prometheus')
+    const output = await machine.migrate({ ...back, acceptLosses: true })
+    expect(output).toMatch(/WARNING.*retention.size[^]*==> Copy the dense.*\n==> Stop/)
     await expectServices(machine, oldUnits)
   })
 
