@@ -12,6 +12,7 @@ import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import type { StallOptions } from '../../core/ports/node/stalls/stall-watch.ts'
 import { stallRecordPath } from '../../core/ports/stall-record.ts'
+import { closedGossipNote, hasLogin } from '../../server/alertmanager/open-gossip.ts'
 import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
@@ -35,7 +36,10 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     return 0
   }
 
-  const { flags, features } = parsed
+  // Alertmanager gossips even without peers. That would let everybody set silences in spite of a login
+  const closesGossip = !parsed.hasClusterFlags && hasLogin(parsed.flags)
+  const flags = closesGossip ? { ...parsed.flags, 'cluster.listen-address': '' } : parsed.flags
+  const { features } = parsed
   loadMachineZones()
   const logFormat = flags['log.format'] as LogFormat
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: logFormat })
@@ -55,6 +59,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
       { version: buildInfo.version, node: process.version, config: flags['config.file'] },
       'Starting Alertmanager',
     )
+    if (closesGossip) logger.info({}, closedGossipNote)
     warnOfTemporaryStorage(flags['storage.path'], logger)
     // These are the given flags that are accepted only for compatibility with the original Alertmanager
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')

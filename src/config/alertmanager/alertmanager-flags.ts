@@ -94,7 +94,7 @@ export const alertmanagerFlagTable = flagTable({
   'auto-gomemlimit.refresh-interval': goDuration('0s', 'Accepted, but has no effect: it concerns the Go runtime.'),
   'cluster.listen-address': text(
     '0.0.0.0:9094',
-    'Address for messages of other peers, TCP and UDP. Empty: no cluster.',
+    'Address for messages of other peers, TCP and UDP. Empty: no cluster, which is the default with a login unless another flag of the cluster is given.',
   ),
   'cluster.advertise-address': text(
     { placeholder: '<address>' },
@@ -179,6 +179,8 @@ export type ParsedAlertmanagerFlags =
       kind: 'flags'
       flags: AlertmanagerFlags
       features: ReadonlySet<AlertmanagerFeature>
+      /** Whether any flag --cluster.* was given. */
+      hasClusterFlags: boolean
       /** Given flags that have no effect, and why. */
       needless: readonly (readonly [name: string, why: string])[]
     }>
@@ -222,5 +224,6 @@ export function parseAlertmanagerFlags(
   if (corsProblem !== null) return fail(`error parsing --web.cors.origin: ${corsProblem}`)
 
   const needless = Object.entries(needlessFlags).filter(([name]) => given.has(name as keyof typeof needlessFlags))
-  return { kind: 'flags', flags, features: enabledFeatures, needless }
+  const hasClusterFlags = [...given].some((name) => name.startsWith('cluster.'))
+  return { kind: 'flags', flags, features: enabledFeatures, hasClusterFlags, needless }
 }

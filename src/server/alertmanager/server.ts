@@ -39,7 +39,7 @@ import { tracedHttp } from '../tracing/traced-http.ts'
 import type { Tracing } from '../tracing/tracing.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
 import { openAccess } from '../access.ts'
-import { hasOpenGossip, openGossipWarning } from './open-gossip.ts'
+import { hasLogin, hasOpenGossip, openGossipWarning } from './open-gossip.ts'
 import { webApplication } from '../assets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { fallbackFiles, type FallbackFiles } from '../fallback-files.ts'
@@ -218,7 +218,7 @@ export class AlertmanagerServer {
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
     const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])
-    if (access !== null && hasOpenGossip(flags))
+    if (hasOpenGossip(flags) && (access !== null || hasLogin(flags)))
       logger.warn({ address: flags['cluster.listen-address'] }, openGossipWarning)
 
     const config = flags['kubernetes.configs']

@@ -13,6 +13,7 @@ import { embeddedParts, type EmbeddedPart } from '../../config/inherited-flags.t
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import { appliesAccessFile, partNames } from '../embedded-listeners.ts'
+import { restrictionCheck, restrictsAccess } from '../restricted-ports.ts'
 
 const risks = { alertmanager: 'silence all alerts', pushgateway: 'push and delete metrics' } as const
 const noDetails: readonly string[] = []
@@ -75,12 +76,6 @@ function protectionCheck(part: EmbeddedPart, flags: ServeFlags): ProtectionCheck
   }
 }
 
-function restrictionCheck(path: string): () => boolean {
-  if (path === '') return () => false
-  const file = new WebConfigFile(path, webFiles)
-  return () => restrictsAccess(file)
-}
-
 /**
  * Returns a function that tells from an Authorization header whether a port would refuse a client of another port.
  * @param path the web configuration of the port in question; '' for none.
@@ -130,15 +125,4 @@ function clientCertificateSettings({ tls }: WebOptions): unknown[] | null {
   return tls === null || tls.clientAuth === 'NoClientCert'
     ? null
     : [tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]
-}
-
-/** Whether clients need a password or a trusted certificate. */
-function restrictsAccess(file: WebConfigFile): boolean {
-  try {
-    const { users, tls } = file.current()
-    return Object.keys(users).length > 0 || tls?.clientAuth === 'RequireAndVerifyClientCert'
-  } catch {
-    // A listener with an invalid file refuses all requests, and logs the reason.
-    return true
-  }
 }
