@@ -1,7 +1,8 @@
 // Sets up each kind of installation by its own commands, finds every port on which it listens, and tries each route.
 // A new port needs a decision here, and a new route one in test/support/access/route-decisions.txt.
-import { appendFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import bcrypt from 'bcryptjs'
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { rightsOfRole } from '../../src/cli/user/roles.ts'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
@@ -13,7 +14,7 @@ import { startPods } from '../support/kubernetes/chart-pods.ts'
 import { helmMissing, render, small } from '../support/kubernetes/helm.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
-import { node, program } from '../support/server.ts'
+import { node, program, ServerHome } from '../support/server.ts'
 
 const probe = new URL('../support/access/route-probe.js', import.meta.url).href
 const loginOf = (role) => [role, `Basic ${btoa(`${role}:${password}`)}`]
@@ -168,6 +169,55 @@ describe.runIf(process.platform === 'linux')('closed by default', { timeout: 300
         decisions,
       ),
     ).toEqual([])
+  })
+
+  it('an Alertmanager with a password gossips only with a flag of the cluster', async () => {
+    const { path, remove } = temporaryDirectory()
+    onTestFinished(remove)
+    writeFileSync(join(path, 'alertmanager.yml'), '{ route: { receiver: r }, receivers: [{ name: r }] }')
+    writeFileSync(join(path, 'web.yml'), `basic_auth_users: { admin: '${bcrypt.hashSync(password, 4)}' }`)
+    const portsWith = async (...flags) => {
+      const web = await freePort()
+      const files = [`--config.file=${path}/alertmanager.yml`, `--web.config.file=${path}/web.yml`]
+      const args = [...files, `--storage.path=${path}/${web}`, `--web.listen-address=127.0.0.1:${web}`, ...flags]
+      const child = new Process(node, [program, 'alertmanager', ...args])
+      onTestFinished(() => child.stop('SIGKILL'))
+      await until('it listens', async () => (await fetch(`http://127.0.0.1:${web}/-/ready`)).status === 401, 60_000)
+      return new Set(listeningPorts([child.pid]).map(({ port }) => port)).difference(new Set([web]))
+    }
+
+    expect(await portsWith()).toEqual(new Set())
+    const gossip = await freePort()
+    expect(await portsWith(`--cluster.listen-address=127.0.0.1:${gossip}`)).toEqual(new Set([gossip]))
+  })
+
+  it.skipIf(natsMissing !== '')(`the NATS servers of the manual ${natsMissing}`, async () => {
+    const manual = readFileSync(new URL('../../docs/nats.md', import.meta.url), 'utf8')
+    const [, config] = /^(server_name: [^`]+)/m.exec(manual)
+    const home = new ServerHome({ config: '', files: { 'nats-password': password } })
+    onTestFinished(() => home.remove())
+    const ports = {}
+    for (const name of ['nats-1', 'nats-2', 'nats-3'])
+      for (const port of [4222, 6222]) ports[`${name}:${port}`] = await freePort()
+    const onLoopback = (text) => text.replace(/nats-\d:\d+/g, (address) => `127.0.0.1:${ports[address]}`)
+
+    for (const name of ['nats-1', 'nats-2', 'nats-3']) {
+      const own = config
+        .replace('server_name: nats-1', `server_name: ${name}\nlisten: "${name}:4222"`)
+        .replace('0.0.0.0', name)
+        .replace('/var/lib/nats', join(home.path, name))
+      home.write(`${name}.conf`, onLoopback(own).replaceAll('PASSWORD', password))
+      const nats = new Process('nats-server', ['-c', join(home.path, `${name}.conf`)])
+      onTestFinished(() => nats.stop('SIGKILL'))
+      await until(`${name} is ready`, () => nats.log.includes('Server is ready'), 60_000)
+    }
+    for (const port of Object.values(ports)) expect(await answersStrangers(port), `port ${port}`).toBe(false)
+
+    const [command] = /^promhive serve [^`]+/m.exec(manual)
+    const flags = onLoopback(command).replaceAll('=nats-password', `=${home.path}/nats-password`)
+    const server = await home.start(...flags.match(/--cluster\.\S+/g))
+    onTestFinished(() => server.stop('SIGKILL'))
+    expect(await server.value('vector(1)')).toBe(1)
   })
 
   it.skipIf(natsMissing !== '')(`notices a NATS without a login ${natsMissing}`, async () => {
