@@ -80,6 +80,12 @@ export async function exportForPrometheus(
     )
   io.print(`Prometheus can open ${to}. New blocks: ${newBlocks.length}.`)
   if (wasDense) io.print(growthNotice(target))
+  // The embedded Alertmanager needs no `alerting` section, so Prometheus would evaluate the rules and page nobody
+  if (source === target && disk.exists(`${source}/alertmanager`))
+    io.print(
+      `To keep paging, start an Alertmanager with --storage.path=${source}/alertmanager, ` +
+        "and name it under `alerting` in Prometheus' configuration.",
+    )
 }
 
 function denseBlockUlids(directory: string): string[] {

@@ -172,6 +172,18 @@ it('names the size limit that the blocks need, if some were dense', async () => 
   }
 })
 
+it('says how to keep paging, if the server had an embedded Alertmanager', async () => {
+  const { source } = mixedSnapshot()
+  const output = async (): Promise<string> => {
+    const print = vi.fn()
+    await exportForPrometheus(source, source, { ...io, print })
+    return print.mock.calls.join('\n')
+  }
+  expect(await output()).not.toContain('Alertmanager')
+  disk.makeDirectory(`${source}/alertmanager`)
+  expect(await output()).toMatch(/--storage.path=.*\/alertmanager, and name it under `alerting`/)
+})
+
 it('restores dense blocks with the mark that locks older releases out', async () => {
   const { path, source } = mixedSnapshot()
   await restoreBackup(source, `${path}/restored`, { disk, progress() {}, nowMs: 0 })
