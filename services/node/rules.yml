@@ -24,7 +24,8 @@ groups:
           runbook: runbook-services#inodes-are-running-out
 
       # The average leaves out a file system that is usually read-only, and was writable only for an update. The
-      # type tells a disk from an image that is mounted in its place. The device may have another name after a reboot
+      # type tells a disk from an image that is mounted in its place. The device may have another name after a reboot.
+      # A renamed target has no history, and its alert keeps the former name. So here and below, that alert is joined
       - alert: FileSystemReadOnly
         expr: |
           max without (device_error) (
@@ -32,6 +33,13 @@ groups:
             and on (job, instance, mountpoint, fstype) (
               avg_over_time(node_filesystem_readonly{fstype!~"tmpfs|ramfs"}[3h]) < 0.5
               or last_over_time(ALERTS{alertname="FileSystemReadOnly"}[3h])
+              or label_replace(
+                label_replace(
+                  last_over_time(ALERTS{alertname="FileSystemReadOnly"}[3h]), "former_job", "$1", "job", "(.*)"
+                ),
+                "former_instance", "$1", "instance", "(.*)"
+              ) * on (former_job, former_instance) group_left (job, instance)
+                topk by (former_job, former_instance) (1, promhive_target_former_name_timestamp_seconds)
             )
           )
         for: 2m
@@ -69,7 +77,14 @@ groups:
               and on (job, instance) node_systemd_units{state="failed"} offset 1d
               unless node_systemd_unit_state{state="failed"} offset 1d == 1
             or node_systemd_unit_state{state=~"failed|activating"} == 1
-              and on (job, instance, name) ALERTS{alertname="SystemdUnitFailed"}
+              and on (job, instance, name) (
+                ALERTS{alertname="SystemdUnitFailed"}
+                or label_replace(
+                  label_replace(ALERTS{alertname="SystemdUnitFailed"}, "former_job", "$1", "job", "(.*)"),
+                  "former_instance", "$1", "instance", "(.*)"
+                ) * on (former_job, former_instance) group_left (job, instance)
+                  topk by (former_job, former_instance) (1, promhive_target_former_name_timestamp_seconds)
+              )
           )
           unless on (job, instance, name) (
             label_replace(
@@ -130,6 +145,11 @@ groups:
             node_timex_sync_status offset 2m == 1
             or node_timex_sync_status offset 1d == 1
             or ALERTS{alertname="ClockNotSynchronized"}
+            or label_replace(
+              label_replace(ALERTS{alertname="ClockNotSynchronized"}, "former_job", "$1", "job", "(.*)"),
+              "former_instance", "$1", "instance", "(.*)"
+            ) * on (former_job, former_instance) group_left (job, instance)
+              topk by (former_job, former_instance) (1, promhive_target_former_name_timestamp_seconds)
           )
         for: 30m
         labels:

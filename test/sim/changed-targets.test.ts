@@ -27,7 +27,16 @@ const respond = (type: string, text: string) => ({
 })
 
 /** A server or hive whose only target, the host `h1` under the name `old`, is broken. */
-function startWorld(rules: object[], { isHive = false, isSaved = false, route = {}, builtInRules = {} } = {}) {
+function startWorld(
+  rules: object[],
+  {
+    isHive = false,
+    isSaved = false,
+    route = {},
+    builtInRules = {},
+    serviceMetrics = (_isBroken: boolean): string => 'nginx_up 0\n',
+  } = {},
+) {
   const configurationWith = (groups: object[], section = builtInRules) => {
     const main = JSON.stringify({ ...mainFile, built_in_rules: section })
     const files = { '/prometheus.yml': main, '/rules.yml': JSON.stringify({ groups }) }
@@ -63,7 +72,7 @@ function startWorld(rules: object[], { isHive = false, isSaved = false, route = 
   for (const host of ['h1', 'h2'])
     world.network.serve(host, () => {
       const severity = targets[host]?.[settingLabels.severity] ?? 'critical'
-      const service = 'services' in builtInRules ? 'nginx_up 0\n' : ''
+      const service = 'services' in builtInRules ? serviceMetrics(broken.has(host)) : ''
       return respond('text/plain', `broken ${Number(broken.has(host))}\nlevel{severity="${severity}"} 1\n${service}`)
     })
   world.network.serve('pager', ({ body }) => {
@@ -450,4 +459,33 @@ describe('a firing built-in rule', { timeout: 120_000 }, () => {
     await world.pass(300)
     expect(world.messages).toEqual([`firing old: ${text}`])
   })
+})
+
+it.each([
+  ['has turned read-only', (fault: number) => `node_filesystem_readonly{mountpoint="/"} ${fault}`],
+  ['is no longer synchronized', (fault: number) => `node_timex_sync_status ${1 - fault}`],
+  [
+    'has failed',
+    (fault: number) =>
+      `node_systemd_units{state="failed"} ${fault}\nnode_systemd_unit_state{name="a",state="failed"} ${fault}`,
+  ],
+])('a rename does not resolve an alert that compares with the past: %s', { timeout: 60_000 }, async (text, metrics) => {
+  const world = startWorld([], {
+    builtInRules: { services: ['node'] },
+    serviceMetrics: (isBroken) => `node_uname_info 1\nnode_cpu_seconds_total 1\n${metrics(Number(isBroken))}\n`,
+  })
+  const statuses = () => world.messages.filter((message) => message.includes(text)).map((one) => one.split(':')[0])
+  world.broken.clear()
+  await world.pass(600)
+  world.broken.add('h1')
+  await world.pass(2_000)
+  expect(statuses()).toEqual(['firing old'])
+
+  world.rename({ instance: 'new' })
+  await world.pass(900)
+  expect(statuses()).toEqual(['firing old'])
+
+  world.broken.clear()
+  await world.pass(300)
+  expect(statuses()).toEqual(['firing old', 'resolved old'])
 })
