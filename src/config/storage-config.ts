@@ -85,12 +85,14 @@ export type StorageOptions = Readonly<{
   retentionSizeBytes: number
   /** The percentage of the disk that blocks may use, 0–100; 0 for no limit. */
   retentionPercentage: number
+  /** Whether neither the file nor a flag has set a retention. */
+  isRetentionDefault: boolean
   /** The maximum number of exemplars; 0 or less for none. Applies with the feature exemplar-storage. */
   exemplarsMax: number
 }>
 
 /** Retention from flags, for files without a `retention` section. */
-export type RetentionDefault = Readonly<{ timeMs: number; sizeBytes: number }>
+export type RetentionDefault = Readonly<{ timeMs: number; sizeBytes: number; isDefault?: boolean }>
 
 const retentionTimeDefaultMs = 15 * dayMs
 const exemplarsMaxDefault = 100_000
@@ -100,7 +102,7 @@ export function retentionOfFlags(
 ): RetentionDefault {
   const { 'storage.tsdb.retention.time': timeMs, 'storage.tsdb.retention.size': sizeBytes } = flags
   const isNeitherSet = timeMs === 0 && sizeBytes === 0
-  return { timeMs: isNeitherSet ? retentionTimeDefaultMs : timeMs, sizeBytes }
+  return { timeMs: isNeitherSet ? retentionTimeDefaultMs : timeMs, sizeBytes, isDefault: isNeitherSet }
 }
 
 /** Adds missing parts of the section, as Prometheus does. `value` is for printing, and `options` for the storage. */
@@ -120,6 +122,7 @@ export function finishStorage(
       retentionTimeMs: retention.time,
       retentionSizeBytes: retention.size,
       retentionPercentage: retention.percentage,
+      isRetentionDefault: tsdb.retention === null && flagRetention.isDefault === true,
       exemplarsMax: written.exemplars === null ? exemplarsMaxDefault : written.exemplars.max_exemplars,
     }),
   }

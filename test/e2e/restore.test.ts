@@ -117,7 +117,7 @@ it('a restored installation has its users, silences and old samples, and pages',
     expect(await silences()).toEqual([silence])
     expect(await value(`sum(last_over_time(probe_success[1m] @ ${checkedMs / 1000}))`)).toBe(1)
     const notices = async () => JSON.stringify(await api('notifications', 'admin:secret'))
-    await expect.poll(notices, { timeout: waitMs }).toContain('The retention is 15d, and the backup needs 90d')
+    await expect.poll(notices, { timeout: waitMs }).toContain('The retention is 15d, and the stored samples need 90d')
 
     expect(pages).toEqual([])
     siteStatus = 500

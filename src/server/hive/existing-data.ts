@@ -9,8 +9,12 @@
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { matchingSamples } from '../../storage/bucket/service/kept-samples.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { serviceSecretFile } from '../../config/init-layout.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
+import { exceedsDefaultRetention } from '../../storage/retention/restored-retention.ts'
 import { removalWarnings, retentionOf } from '../../storage/retention/stated-retention.ts'
 import { broughtDirectory, seal, startOver } from '../../storage/data-directory/sealed-blocks.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
@@ -78,6 +82,7 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
 
   let missedDeletions: readonly Deletion[] = []
   const sealForImport = async (): Promise<void> => {
+    refuseDefaultRetention(node)
     await sealSamples(node, bucketDeletions, (deletions) => {
       missedDeletions = deletions
     })
@@ -144,6 +149,23 @@ async function sealSamples(
   } finally {
     await storage.close()
   }
+}
+
+/** A single server delays a default retention that is too short, but the other nodes of a hive would not. */
+function refuseDefaultRetention({ settings, loaded, deps }: StartingNode): void {
+  const { isRetentionDefault, retentionTimeMs } = loaded.config.storage
+  // `promhive join` checks this itself, and may have been forced
+  const isService = settings.flags['cluster.secret-file'] === serviceSecretFile
+  if (!isRetentionDefault || settings.hasHistory || isService) return
+  const blocks = readableMetas(deps.disk, settings.dataDirectory)
+  if (!exceedsDefaultRetention(deps.disk, settings.dataDirectory, retentionTimeMs, blocks)) return
+
+  const time = printDuration(retentionTimeMs)
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    `cannot join the hive: the default retention of ${time} would remove older samples of ${settings.dataDirectory}. ` +
+      `Raise --storage.tsdb.retention.time on all nodes, or give these samples up by setting it to ${time}`,
+  )
 }
 
 /** Logs what the retention will remove of the sealed samples. Only this node's settings are known here. */

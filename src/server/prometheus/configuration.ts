@@ -3,6 +3,7 @@
 //
 // The generators yield between steps, so that a reload does not block the main thread. Besides a checksum of each file,
 // which shows changes, there is a shared checksum, by which the nodes of a hive compare their configurations.
+import type { RetentionDefault } from '../../config/storage-config.ts'
 import { accessSync, constants } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../core/base/crc32c.ts'
@@ -49,7 +50,7 @@ export type LoadSettings = Readonly<{
   hasHistory?: boolean
   features: ReadonlySet<FeatureName>
   promql: PromqlFeatures
-  retentionDefault: Readonly<{ timeMs: number; sizeBytes: number }>
+  retentionDefault: RetentionDefault
   logLevel?: string
 }>
 

@@ -23,7 +23,7 @@ import { listenerMetrics } from '../connection-metrics.ts'
 import { limitThreadCaches } from '../../core/base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../web/api/prometheus/prometheus-api.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
-import { retentionOf, stateRetention, unlimitedRetention } from '../../storage/retention/stated-retention.ts'
+import { recordRetention } from '../storage/record-retention.ts'
 import { reportLastStall } from '../last-stall.ts'
 import { RetentionNotices } from '../storage/retention-notices.ts'
 import { showStorageProblems } from '../storage/storage-notices.ts'
@@ -507,13 +507,10 @@ export class Server {
     if (this.#state === 'ready') this.#retentionNotices?.reloaded()
   }
 
-  /** Records the retention in the data directory, for tools that work on it. */
-  #recordRetention({ config, retention }: Loaded): void {
-    const { dataDirectory, hasHistory } = this.#settings
-    // With a bucket, the retention removes only local blocks that have been uploaded
-    const recordedRetention = hasHistory ? unlimitedRetention : retentionOf(config.storage, retention)
-    const keepsAvailability = this.#shared.keptAvailability.extension !== undefined
-    stateRetention(this.#shared.outside.disk, dataDirectory, { ...recordedRetention, keepsAvailability }, this.#logger)
+  #recordRetention(files: Loaded): void {
+    const { outside, keptAvailability } = this.#shared
+    const facts = { isMember: this.#deps.member !== null, keepsAvailability: keptAvailability.extension !== undefined }
+    recordRetention(this.#settings, files, facts, { disk: outside.disk, logger: this.#logger })
   }
 
   async #followMonitors(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {

@@ -1,5 +1,5 @@
 // Settings that follow from the command line, for several parts of the server.
-import { retentionOfFlags } from '../../config/storage-config.ts'
+import { retentionOfFlags, type RetentionDefault } from '../../config/storage-config.ts'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -42,7 +42,7 @@ export type Settings = Readonly<{
   /** Without a trailing slash. */
   externalUrl: string
   routePrefix: string
-  retentionDefault: Readonly<{ timeMs: number; sizeBytes: number }>
+  retentionDefault: RetentionDefault
   /** --log.level. `runtime.log_level` of the configuration overrides it. */
   logLevel: LogLevel
   memory: MemoryBudget

@@ -1,7 +1,8 @@
-// Protects a restored backup from a retention time that is shorter than that of its server, such as the default after a
-// forgotten flag. Like new retention rules, the shorter time acts only after a delay (rules/delay.ts).
+// Protects samples from a retention time that nobody has chosen for them: that of a restored server if it is shorter
+// than the backup's, and the default after a forgotten flag or an import. Like new retention rules, the shorter time
+// acts only after a delay (rules/delay.ts).
 //
-//   ‹data›/retention/stated.json   the retention of the server that was backed up; it comes with the backup
+//   ‹data›/retention/stated.json   the retention that the samples had; a backup brings it along
 //   ‹data›/retention/delay.json    how much of the delay has passed
 //
 // The folder is removed when the delay has passed, or as soon as the retention is long enough. A size limit is not
@@ -17,7 +18,13 @@ import type { Clock } from '../../core/ports/clock.ts'
 import { directoryOf, makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 import { RuleDelay, type RuleDelayDependencies } from './rules/delay.ts'
-import { readRetentionFile, statedRetentionPath, unlimitedRetention, writeRetentionFile } from './stated-retention.ts'
+import {
+  readRetentionFile,
+  readStatedRetention,
+  statedRetentionPath,
+  unlimitedRetention,
+  writeRetentionFile,
+} from './stated-retention.ts'
 
 type Dependencies = Omit<RuleDelayDependencies, 'hive' | 'clock' | 'path'> & Readonly<{ clock: Clock }>
 
@@ -30,12 +37,52 @@ export function retentionToBackUp(disk: Disk, dataDirectory: string): string {
 
 /** Backups of 0.11 and earlier have no retention. This records the number of days that keeps all their blocks. */
 export function recordNeededRetention(disk: Disk, directory: string, blocks: readonly BlockMeta[]): void {
-  if (blocks.length === 0 || disk.exists(recordPath(directory))) return
+  if (blocks.length > 0) recordOnce(disk, directory, neededTimeMs(blocks))
+}
+
+/**
+ * Delays the default retention if the last server in the directory kept samples longer, or else if the blocks that were
+ * put there need longer. To be called before the new retention is stated. Never throws, as the disk may be full.
+ * @param foundBlocks lists the blocks of a directory in which no server has run.
+ */
+export function delayDefaultRetention(
+  { disk, dataDirectory, logger }: Pick<Dependencies, 'disk' | 'dataDirectory' | 'logger'>,
+  defaultMs: number,
+  foundBlocks: () => readonly BlockMeta[],
+): void {
+  try {
+    const neededMs = readStatedRetention(disk, dataDirectory)?.timeMs ?? neededTimeMs(foundBlocks())
+    if (neededMs === 0 || neededMs > defaultMs) recordOnce(disk, dataDirectory, neededMs)
+  } catch (thrown) {
+    logger.warn({ err: messageOf(thrown) }, 'cannot record the earlier retention: the default applies without a delay')
+  }
+}
+
+/** Whether the default retention would remove blocks that the last server in the directory kept, or none has seen. */
+export function exceedsDefaultRetention(
+  disk: Disk,
+  dataDirectory: string,
+  defaultMs: number,
+  blocks: readonly BlockMeta[],
+): boolean {
+  const lastMs = readStatedRetention(disk, dataDirectory)?.timeMs ?? 0
+  // A server with that retention has only kept the series of availability longer, and a hive keeps them too
+  if (lastMs > 0 && lastMs <= defaultMs) return false
+  return neededTimeMs(blocks) > defaultMs
+}
+
+/** Whole days, and at least one. */
+function neededTimeMs(blocks: readonly BlockMeta[]): number {
   // Retention removes a block when its end is that much older than the end of the newest one
   const ends = blocks.map(({ maxTime }) => maxTime)
-  const days = Math.floor((largest(ends) - smallest(ends)) / dayMs) + 1
+  const spanMs = blocks.length === 0 ? 0 : largest(ends) - smallest(ends)
+  return (Math.floor(spanMs / dayMs) + 1) * dayMs
+}
+
+function recordOnce(disk: Disk, directory: string, timeMs: number): void {
+  if (disk.exists(recordPath(directory))) return
   makeDurableDirectory(disk, directoryOf(recordPath(directory)))
-  writeRetentionFile(disk, recordPath(directory), { ...unlimitedRetention, timeMs: days * dayMs })
+  writeRetentionFile(disk, recordPath(directory), { ...unlimitedRetention, timeMs })
 }
 
 export class RestoredRetention {
@@ -71,9 +118,9 @@ export class RestoredRetention {
 
     const needed = neededMs === 0 ? 'no time limit' : printDuration(neededMs)
     this.notice =
-      `The retention is ${printDuration(retentionMs)}, and the backup needs ${needed}. Older samples are removed on ` +
-      `${printUtcMinutes(clock.nowMs() + remainingMs)}. To keep them, raise the retention. ` +
-      `To remove them now, delete ${directoryOf(this.#path)}.`
+      `The retention is ${printDuration(retentionMs)}, and the stored samples need ${needed}. ` +
+      `Older samples are removed on ${printUtcMinutes(clock.nowMs() + remainingMs)}. ` +
+      `To keep them, raise the retention. To remove them now, delete ${directoryOf(this.#path)}.`
     if (!isLogged) logger.warn({}, this.notice)
     return true
   }
@@ -92,7 +139,7 @@ export class RestoredRetention {
       disk.remove(directoryOf(this.#path))
       disk.syncDirectory(dataDirectory)
     } catch (thrown) {
-      logger.debug({ err: messageOf(thrown) }, 'cannot remove the retention of the backup: it is tried again')
+      logger.debug({ err: messageOf(thrown) }, 'cannot remove the earlier retention: it is tried again')
     }
   }
 }

@@ -1,5 +1,6 @@
-// ‹data›/promhive/retention.json: the retention with which a server last ran. Only commands read it, so that they can
-// say beforehand what the server will remove of the samples that they add to its directory. A backup has a copy.
+// ‹data›/promhive/retention.json: the retention with which a server last ran. Commands read it, so that they can say
+// beforehand what the server will remove of the samples that they add to its directory. The next start reads it to
+// notice a forgotten flag (restored-retention.ts). A backup has a copy.
 import { messageOf } from '../../core/base/errors.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'

@@ -239,7 +239,7 @@ const hiveProblem =
 function unknownRetentionWarning(dataDirectory: string): string {
   return (
     `WARNING: no server has recorded its retention in ${dataDirectory}. ` +
-    'Make sure that it reaches back to --start: by default, samples are removed after 15 days.'
+    'Make sure that it reaches back to --start: the default is 15 days.'
   )
 }
 

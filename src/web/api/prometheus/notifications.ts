@@ -9,7 +9,7 @@ export const notices = {
   starting: 'Prometheus is starting and replaying the write-ahead log (WAL).',
   stopping: 'Prometheus is shutting down and gracefully stopping all operations.',
   diskWait: 'Blocks are not merged, because the disk is too full.',
-  restoreWait: 'The retention is shorter than that of the restored backup, and will remove older samples for good.',
+  restoreWait: 'The retention is shorter than it was, and will remove older samples for good.',
   lateSamples:
     'Received samples were refused as too old or out of order, and their senders drop them. ' +
     'To keep them, set or raise storage.tsdb.out_of_order_time_window in the configuration. ' +

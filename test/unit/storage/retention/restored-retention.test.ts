@@ -4,6 +4,7 @@ import { seededRng } from '../../../../src/core/base/rng.ts'
 import { dayMs, hourMs } from '../../../../src/core/base/time/units.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import {
+  delayDefaultRetention,
   recordNeededRetention,
   RestoredRetention,
   retentionToBackUp,
@@ -62,4 +63,22 @@ it.each([
   const { disk, start } = restored(null)
   recordNeededRetention(disk, '/data', [{ maxTime: 0 }, { maxTime: days * dayMs }])
   expect(start().check(15 * dayMs)).toBe(waits)
+})
+
+it.each([
+  { lastDays: 90, blockDays: [], waits: true },
+  { lastDays: 0, blockDays: [], waits: true },
+  { lastDays: 15, blockDays: [0, 400], waits: false },
+  { lastDays: 7, blockDays: [], waits: false },
+  { lastDays: null, blockDays: [0, 700], waits: true },
+  { lastDays: null, blockDays: [0, 14.9], waits: false },
+  { lastDays: null, blockDays: [], waits: false },
+])('the default after $lastDays days, with blocks $blockDays, waits: $waits', ({ lastDays, blockDays, waits }) => {
+  const { disk, start } = restored(null)
+  disk.makeDirectory('/data/promhive')
+  if (lastDays !== null)
+    writeRetentionFile(disk, '/data/promhive/retention.json', { ...unlimitedRetention, timeMs: lastDays * dayMs })
+  const blocks = blockDays.map((days) => ({ maxTime: days * dayMs }))
+  delayDefaultRetention({ disk, dataDirectory: '/data', logger: silentLogger }, 15 * dayMs, () => blocks)
+  expect([disk.exists(record), start().check(15 * dayMs)]).toEqual([waits, waits])
 })
