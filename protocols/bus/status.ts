@@ -158,6 +158,8 @@ export type AlertStatus = Readonly<{
   presentLabels?: Labels
   /** The labels of its series that the rule has replaced or removed. Default: none. */
   overriddenLabels?: Labels
+  /** Whether another series has continued it, because they differ only in such labels. Default: no. */
+  hasChangedSeries?: boolean
   annotations: Labels
   state: 'inactive' | 'pending' | 'firing'
   activeAtMs: number

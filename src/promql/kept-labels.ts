@@ -1,13 +1,23 @@
 // Decides from its syntax tree which labels of the selected series an expression's result still has.
 import type { AggregateOp, Binary, Expr } from './ast.ts'
 import { valueType } from './check.ts'
-import { childrenOf } from './walk.ts'
+import { childrenOf, nodesOf } from './walk.ts'
 
 /** They choose among series instead of combining them. */
 export const selectingAggregates: ReadonlySet<AggregateOp> = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
 
 /** Their results do not have the labels of a series. */
 const unlabelledFunctions = new Set(['absent', 'absent_over_time', 'vector'])
+
+/** Whether an element of the result may have another value of the label than the series that it comes from. */
+export function maySetLabel(expr: Expr, name: string): boolean {
+  return nodesOf(expr).some((node) => {
+    if (node.kind === 'aggregate') return node.op === 'count_values'
+    if (node.kind !== 'call' || (node.func !== 'label_replace' && node.func !== 'label_join')) return false
+    const target = node.args[1]
+    return target?.kind !== 'string' || target.value === name
+  })
+}
 
 /** Whether an element of the result lacks the label only if the series that it comes from lacks it too. */
 export function keepsLabel(expr: Expr, name: string): boolean {

@@ -263,6 +263,7 @@ export class AlertingRule {
         }
         if (!labelsEqual(existing.overriddenLabels ?? [], alert.overriddenLabels ?? [])) {
           existing.overriddenLabels = alert.overriddenLabels
+          existing.hasChangedSeries ||= existing.renamed === undefined
           this.changes++
         }
 

@@ -41,16 +41,6 @@ export function staysWithinInstances(expr: Expr): boolean {
   })
 }
 
-/** Whether an element of the result may have another `instance` than the series that it comes from. */
-export function mayRenameInstances(expr: Expr): boolean {
-  return nodesOf(expr).some((node) => {
-    if (node.kind === 'aggregate') return node.op === 'count_values'
-    if (node.kind !== 'call' || (node.func !== 'label_replace' && node.func !== 'label_join')) return false
-    const target = node.args[1]
-    return target?.kind !== 'string' || target.value === 'instance'
-  })
-}
-
 /** Whether the operation has no `on`, and ignores no labels. */
 const comparesAllLabels = ({ matching }: Binary): boolean => matching?.on === false && matching.labels.length === 0
 

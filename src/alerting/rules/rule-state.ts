@@ -8,6 +8,7 @@ import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { mergePairs } from '../../core/model/label-changes.ts'
 import type { Metadata } from '../../core/model/metadata.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
+import { maySetLabel } from '../../promql/kept-labels.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { dependencyFinder } from './dependencies.ts'
@@ -16,7 +17,7 @@ import { needOf, outlastMsOf, selectorNeeds } from './selectors/needs.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { annotationsWithOutage } from './outages/texts.ts'
-import { isSureWhereSeen, mayRenameInstances, staysWithinInstances } from './partial-data.ts'
+import { isSureWhereSeen, staysWithinInstances } from './partial-data.ts'
 import { derivesMetadata, keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { WrittenSeriesSet } from './written-series.ts'
 
@@ -114,7 +115,7 @@ export function* openRules(
         alerting !== null &&
         (isSureWhereSeen(expr) || labelValue(alerting.options.annotations, ruleAnnotations.partialData) === 'true'),
       staysWithinInstances: alerting !== null && staysWithinInstances(expr),
-      mayRenameInstances: alerting !== null && (mayRenameInstances(expr) || setsInstance(labels)),
+      mayRenameInstances: alerting !== null && (maySetLabel(expr, 'instance') || setsInstance(labels)),
       isHeartbeat: alerting !== null && isHeartbeat(expr),
       reachMs,
       outlastMs: need === null ? 0 : Math.min(reachMs, outlastMsOf(need)),
@@ -217,11 +218,12 @@ function alertingStatusOf(rule: Rule, alerting: NonNullable<Rule['alerting']>): 
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue
-    const { labels, renamed, overriddenLabels, state, activeAtMs, keepFiringSinceMs, value } = alert
+    const { labels, renamed, overriddenLabels, hasChangedSeries, state, activeAtMs, keepFiringSinceMs, value } = alert
     alerts.push({
       labels,
       ...(renamed !== undefined && { presentLabels: renamed.labels }),
       ...(overriddenLabels !== undefined && { overriddenLabels }),
+      ...(hasChangedSeries === true && { hasChangedSeries }),
       annotations: annotationsWithOutage(alert),
       state,
       activeAtMs,

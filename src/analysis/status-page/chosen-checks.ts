@@ -137,7 +137,10 @@ export function findCheck(given: string, filter: TargetFilter, targets: TargetLo
     )
   }
   const instances = [...new Set(candidates.map((target) => labelValue(target.labels, 'instance')))]
-  const similar = [...instances.filter((name) => name.endsWith(`://${given}`)), ...nearNames(given, instances)]
+  const similar = [
+    ...instances.filter((name) => name.endsWith(`://${given}`) || name.startsWith(`${given}:`)),
+    ...nearNames(given, instances),
+  ]
   const teams = targets.all().flatMap((target) => (isMeant(given, target) ? quote(teamOf(target.labels)) : []))
   const advice =
     filter.team !== undefined && teams.length > 0

@@ -21,7 +21,7 @@ import { isAbout, keyOf, presentNameOf, targetOf, targetsNamed } from './chosen-
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
 import type { Notes } from './notes.ts'
-import { outageAlerts, type KeepsLabel } from './outage-alerts.ts'
+import { outageAlerts, type LabelEffect } from './outage-alerts.ts'
 import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
 import type { CheckName, ChosenCheck } from './records.ts'
 import type { Services } from './services.ts'
@@ -34,7 +34,7 @@ export type Sources = Readonly<{
   exporterSignals: readonly ExporterSignal[]
   /** Those of all nodes. */
   ruleGroups: () => Promise<readonly RuleGroupStatus[]>
-  keepsLabel: KeepsLabel
+  labelEffect: LabelEffect
   samples: (
     matchers: readonly Matcher[],
     startMs: number,
@@ -160,22 +160,25 @@ export class Observer {
   async #read(targets: readonly LiveTarget[]): Promise<Map<string, CheckStatus>> {
     const nowMs = Math.floor(this.#clock.nowMs())
     const startMs = nowMs - largest(targets.map(resultsRangeMs))
-    const { exporterSignals, keepsLabel } = this.#sources
+    const { exporterSignals, labelEffect } = this.#sources
     const known = this.#sources.targets()
     const [groups, allSeries] = await Promise.all([
       this.#sources.ruleGroups(),
       this.#sources.samples(resultMatchers(targets, exporterSignals), startMs, nowMs),
     ])
-    const alertOf = outageAlerts(groups, exporterSignals, keepsLabel)
+    const alertOf = outageAlerts(groups, exporterSignals, labelEffect)
     const seriesByInstance = Map.groupBy(allSeries, ({ labels }) => labelValue(labels, 'instance'))
 
     const statuses = new Map<string, CheckStatus>()
     for (const target of targets) {
       const { name } = target
       const key = keyOf(name)
-      const own = (seriesByInstance.get(name.instance) ?? []).filter(({ labels }) => isAbout(name, labels))
+      const ofName = (seriesByInstance.get(name.instance) ?? []).filter(
+        ({ labels }) => labelValue(labels, 'job') === name.job,
+      )
+      const own = ofName.filter(({ labels }) => isAbout(name, labels))
       const byMetric = Map.groupBy(own, ({ labels }) => metricName(labels))
-      const namesakes = targetsNamed(name.job, name.instance, known).map(({ labels }) => labels)
+      const namesakes = [...targetsNamed(name.job, name.instance, known), ...ofName].map(({ labels }) => labels)
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const series = byMetric.get(metric) ?? []

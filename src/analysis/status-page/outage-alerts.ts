@@ -8,32 +8,37 @@ import { labelPairs, labelValue, mergeLabels, withoutLabels, type Labels } from 
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
 import { teamOf } from '../availability/targets.ts'
-import { isAbout } from './chosen-checks.ts'
 import type { CheckName } from './records.ts'
 
-/** `ambiguous` is an alert that fires, but lacks the label that tells the target from others of its name. */
+/** `ambiguous` is an alert that fires, but may be about another target of the same name. */
 export type AlertState = 'pending' | 'firing' | 'ambiguous'
 
 export type AlertSearch = Readonly<{
   name: CheckName
-  /** The labels of all targets that have its job and instance, including its own. */
+  /** The labels of the present and recent targets with its job and instance, including its own. */
   namesakes: readonly Labels[]
   /** The built-in alerts that report its outage. */
   alertNames: readonly string[]
-  /** If given, a built-in alert counts only if it began on a target with these labels. */
+  /** If given, an alert is its own only if it began on a target with these labels. */
   targetLabels?: Labels | undefined
 }>
 
-/** Whether a result of the query lacks the label only if its series does. */
-export type KeepsLabel = (query: string, label: string) => boolean
+/** What a query may do to a label of the series that it selects. */
+export type LabelEffect = (query: string, label: string) => 'keeps' | 'drops' | 'sets'
 
 type AlertingRule = Extract<RuleStatus, { kind: 'alerting' }>
-type OutageAlert = Readonly<{ rule: AlertingRule; alert: AlertStatus; labels: Labels; seriesLabels: Labels }>
+type OutageAlert = Readonly<{
+  rule: AlertingRule
+  alert: AlertStatus
+  labels: Labels
+  seriesLabels: Labels
+  isBuiltIn: boolean
+}>
 
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
   signals: readonly ExporterSignal[],
-  keepsLabel: KeepsLabel,
+  effectOf: LabelEffect,
 ): (search: AlertSearch) => AlertState | undefined {
   const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
@@ -44,20 +49,17 @@ export function outageAlerts(
     .filter(
       ({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true',
     )
-    .flatMap(alertsOf)
+    .flatMap((rule) => alertsOf(rule, builtInNames.has(rule.name)))
   const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
 
   return (search) => {
-    const { name, alertNames, targetLabels } = search
-    const candidates = (byInstance.get(name.instance) ?? []).filter(({ rule, labels, seriesLabels }) => {
-      if (labelValue(labels, 'job') !== name.job) return false
-      if (!builtInNames.has(rule.name)) return true
+    const { name, alertNames } = search
+    const candidates = (byInstance.get(name.instance) ?? []).filter(
       // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
-      return alertNames.includes(rule.name) && (targetLabels === undefined || !contradict(seriesLabels, targetLabels))
-    })
-    const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) =>
-      ownerOf(candidate, search, keepsLabel),
+      ({ rule, labels, isBuiltIn }) =>
+        labelValue(labels, 'job') === name.job && (!isBuiltIn || alertNames.includes(rule.name)),
     )
+    const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) => ownerOf(candidate, search, effectOf))
     if (own.some(isFiring)) return 'firing'
     if (ambiguous.some(isFiring)) return 'ambiguous'
     // The alert of a rule that fails would stay pending for ever
@@ -67,12 +69,12 @@ export function outageAlerts(
 
 const isFiring = ({ alert }: OutageAlert): boolean => alert.state === 'firing'
 
-function alertsOf(rule: AlertingRule): OutageAlert[] {
+function alertsOf(rule: AlertingRule, isBuiltIn: boolean): OutageAlert[] {
   const ofRule = new Set(labelPairs(rule.labels).map(([name]) => name))
   return rule.alerts.map((alert) => {
     const labels = alert.presentLabels ?? alert.labels
     const seriesLabels = mergeLabels(withoutLabels(labels, ofRule), alert.overriddenLabels ?? [])
-    return { rule, alert, labels, seriesLabels }
+    return { rule, alert, labels, seriesLabels, isBuiltIn }
   })
 }
 
@@ -87,22 +89,28 @@ const contradict = (seriesLabels: Labels, targetLabels: Labels): boolean =>
   )
 
 function ownerOf(
-  { rule, seriesLabels }: OutageAlert,
-  { name, namesakes }: AlertSearch,
-  keepsLabel: KeepsLabel,
+  { rule, alert, seriesLabels, isBuiltIn }: OutageAlert,
+  { name: { distinctions }, namesakes, targetLabels }: AlertSearch,
+  effectOf: LabelEffect,
 ): 'own' | 'other' | 'ambiguous' {
-  const { lacking = [], present = [] } = Object.groupBy(name.distinctions, (distinction) =>
-    labelValue(seriesLabels, distinction.name) === '' ? 'lacking' : 'present',
-  )
-  if (present.some(({ name: label, value }) => labelValue(seriesLabels, label) !== value)) return 'other'
-  if (lacking.length === 0) return 'own'
+  if (alert.hasChangedSeries === true && distinctions.length > 0) return 'ambiguous'
+  const set = labelPairs(seriesLabels).flatMap(([name]) => (effectOf(rule.query, name) === 'sets' ? [name] : []))
+  const labels = withoutLabels(seriesLabels, new Set(set))
+  if (distinctions.some(({ name, value }) => ![value, ''].includes(labelValue(labels, name)))) return 'other'
+  // A namesake that came later and was removed has left no distinction. The series of a user's rule may also have
+  // other labels than any target, such as a team from a join
+  const isOfRemoved =
+    targetLabels !== undefined &&
+    contradict(labels, targetLabels) &&
+    (isBuiltIn || namesakes.some((other) => contradict(other, targetLabels) && !contradict(labels, other)))
+  if (isOfRemoved) return 'other'
 
-  const fitting = namesakes.filter((labels) => isAbout({ ...name, distinctions: present }, labels))
-  const isDropped = lacking.some((distinction) => !keepsLabel(rule.query, distinction.name))
-  if (isDropped) return fitting.every((labels) => isAbout(name, labels)) ? 'own' : 'ambiguous'
-
+  const lacking = distinctions.filter(({ name }) => labelValue(labels, name) === '')
+  if (lacking.some(({ name }) => effectOf(rule.query, name) !== 'keeps')) return 'ambiguous'
   if (lacking.every(({ value }) => value === '')) return 'own'
   // Without a target that lacks them too, the series comes from a recording rule, a sender or a removed target
-  const hasTarget = fitting.some((labels) => lacking.every((distinction) => !labelValue(labels, distinction.name)))
-  return hasTarget ? 'other' : 'ambiguous'
+  const isOfNamesake = namesakes.some((other) =>
+    distinctions.every(({ name }) => labelValue(other, name) === labelValue(labels, name)),
+  )
+  return isOfNamesake ? 'other' : 'ambiguous'
 }

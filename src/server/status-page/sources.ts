@@ -8,7 +8,7 @@ import { labelValue } from '../../core/model/labels.ts'
 import { isProbeUrl } from '../../core/model/net/url.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { checkLabel, kindOfAddress } from '../../ingest/checks/definition.ts'
-import { keepsLabel } from '../../promql/kept-labels.ts'
+import { keepsLabel, maySetLabel } from '../../promql/kept-labels.ts'
 import { allFeatures } from '../../promql/parse/parse.ts'
 import { exporterSignals } from '../availability/exporter-signals.ts'
 import type { StatusPageDependencies } from './dependencies.ts'
@@ -22,13 +22,19 @@ function kindOf({ allLabels, url }: KnownTarget): ReportedKind {
   return kindOfCheck(kindOfAddress(labelValue(allLabels, '__address__')) ?? 'http')
 }
 
+const labelEffect: Sources['labelEffect'] = (query, label) => {
+  const { expr } = readExpression(query, allFeatures)
+  if (maySetLabel(expr, label)) return 'sets'
+  return keepsLabel(expr, label) ? 'keeps' : 'drops'
+}
+
 export function sourcesOf({ roles, backend: { rules, series }, maintenance }: StatusPageDependencies): Sources {
   return {
     targets: () => roles().targets,
     kindOf,
     exporterSignals: exporterSignals(),
     ruleGroups: () => rules.groups(),
-    keepsLabel: (query, label) => keepsLabel(readExpression(query, allFeatures).expr, label),
+    labelEffect,
     samples(matchers, startMs, endMs) {
       const query = { matchers, startMs, endMs, samplesMax, skipsBucket: true, partialResponse: true }
       return series.reserving(new Cancel(), 'show fewer checks', (reservation) => series.samples(query, reservation))

@@ -2,11 +2,8 @@
 // there.
 import { expect, it } from 'vitest'
 import { AlertingRule } from '../../../../src/alerting/rules/alerting-rule.ts'
-import {
-  isSureWhereSeen,
-  mayRenameInstances,
-  staysWithinInstances,
-} from '../../../../src/alerting/rules/partial-data.ts'
+import { isSureWhereSeen, staysWithinInstances } from '../../../../src/alerting/rules/partial-data.ts'
+import { maySetLabel } from '../../../../src/promql/kept-labels.ts'
 import { readExpression } from '../../../../src/alerting/rules/expression.ts'
 
 const features = {
@@ -179,5 +176,5 @@ it.each([
   ['label_join(a, "instance", ":", "host", "port")', true],
   ['count_values by (instance) ("instance", a)', true],
 ])('%s may rename instances: %s', (text, expected) => {
-  expect(mayRenameInstances(readExpression(text, features).expr)).toBe(expected)
+  expect(maySetLabel(readExpression(text, features).expr, 'instance')).toBe(expected)
 })

@@ -47,7 +47,7 @@ it.each([
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => ({ customized: () => [], all: () => [target] }),
     ruleGroups: async () => [
-      { rules: [{ kind: 'alerting', name: 'PostgresDown', labels: [], annotations: [], alerts }] },
+      { rules: [{ kind: 'alerting', name: 'PostgresDown', query: 'up == 0', labels: [], annotations: [], alerts }] },
     ],
     samples: async ([names]) => stored.filter((series) => new RegExp(`^(${names.value})$`).test(series.labels[1])),
   }
@@ -74,7 +74,7 @@ it('shows neither the outage nor the history of another team whose target has th
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => ({ customized: () => [], all: () => targets }),
     ruleGroups: async () => [
-      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: [], annotations: [], alerts }] },
+      { rules: [{ kind: 'alerting', name: 'TargetDown', query: 'up == 0', labels: [], annotations: [], alerts }] },
     ],
     samples: async () =>
       teams.map((team) => ({ ...seriesOf('up', results[team]), labels: ['__name__', 'up', ...labelsOf(team)] })),
@@ -96,18 +96,19 @@ it('shows neither the outage nor the history of another team whose target has th
   ])
 })
 
-/** Shows a target for each team of `results`, while a real rule that sets the team `ofRule` fires for that of blue. */
-async function statesOfNamesakes(results: Record<string, string>, ofRule: string) {
+/** Shows a target for each team of `results`, while a real rule that sets the team `ofRule` fires for each team in turn. */
+async function statesOfNamesakes(results: Record<string, string>, ofRule: string, firingTeams = ['blue']) {
   const labelsOf = (team: string) => (team === '' ? labels : [...labels, 'team', team])
   const all = Object.keys(results).map((team) => ({ ...target, labels: labelsOf(team) }))
   const targets = { customized: () => [], all: () => all }
   const annotations = ['promhive_target_down', 'true']
   const options = { kind: 'alert', name: 'Own', expr: 'healthy == 0', forMs: 0, labels: ['team', ofRule], annotations }
   const [rule] = finishSteps(openRules({ labels: [], rules: [options] }, { features: stableFeatures, flags: {} }))
-  await rule.alerting.evaluate(
-    { labels: [labelsOf('blue')], values: [0] },
-    { timeMs: nowMs, limit: 0, expanded: () => {} },
-  )
+  for (const team of firingTeams)
+    await rule.alerting.evaluate(
+      { labels: [labelsOf(team)], values: [0] },
+      { timeMs: nowMs, limit: 0, expanded: () => {} },
+    )
   const sources = {
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => targets,
@@ -135,6 +136,13 @@ it.each([
   expect(await statesOfNamesakes(results, ofRule)).toEqual(['up', 'down'])
 })
 
+it('an alert that one failure of a namesake has continued makes neither of them down', async () => {
+  expect(await statesOfNamesakes({ red: '1111110', blue: '1100011' }, 'ops', ['blue', 'red'])).toEqual([
+    'unknown',
+    'unknown',
+  ])
+})
+
 /** Shows the target `db` of the team red. `world` has the series and the firing alerts by team, and can be changed. */
 function observerOfRed(
   world: { team: string; results: Record<string, string>; firing: string[] },
@@ -148,7 +156,18 @@ function observerOfRed(
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets,
     ruleGroups: async () => [
-      { rules: [{ kind: 'alerting', name: 'TargetDown', labels: ruleLabels, annotations: [], alerts: alerts() }] },
+      {
+        rules: [
+          {
+            kind: 'alerting',
+            name: 'TargetDown',
+            query: 'up == 0',
+            labels: ruleLabels,
+            annotations: [],
+            alerts: alerts(),
+          },
+        ],
+      },
     ],
     samples: async () =>
       Object.entries(world.results).map(([team, results]) => ({

@@ -3,7 +3,7 @@ import { outageAlertNames } from '../../../../src/analysis/availability/maintena
 import { outageAlerts } from '../../../../src/analysis/status-page/outage-alerts.ts'
 import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
 
-const { keepsLabel } = sourcesOf({ backend: {} })
+const { labelEffect } = sourcesOf({ backend: {} })
 
 it.each([
   ['SiteDown', {}, {}, 'firing'],
@@ -15,8 +15,9 @@ it.each([
 ])('the alert %s with %j in a group with %j is %s for a probe', (name, rule, group, expected) => {
   const alerts = [{ labels: ['instance', 'shop', 'job', 'sites'], state: 'firing' }]
   const alertOf = outageAlerts(
-    [{ ...group, rules: [{ kind: 'alerting', name, labels: [], annotations: [], alerts, ...rule }] }],
+    [{ ...group, rules: [{ kind: 'alerting', name, query: 'up', labels: [], annotations: [], alerts, ...rule }] }],
     [],
+    labelEffect,
   )
   const searchIn = (job) => ({
     name: { job, instance: 'shop', distinctions: [] },
@@ -31,14 +32,20 @@ const name = ['instance', 'db', 'job', 'node']
 const withTeam = (team: string) => (team === '' ? name : [...name, 'team', team])
 
 /** An alert of a series of the team `ofSeries`, from a rule that sets the team `ofRule` unless that is null. */
-function firing(query: string, ofSeries: string, ofRule: string | null) {
+function firing(query: string, ofSeries: string, ofRule: string | null, ruleName = 'TargetDown') {
   const overriddenLabels = ofRule !== null && ofSeries !== '' ? ['team', ofSeries] : undefined
   const alerts = [{ labels: withTeam(ofRule ?? ofSeries), overriddenLabels, state: 'firing' }]
   const labels = ofRule === null ? [] : ['team', ofRule]
   return outageAlerts(
-    [{ rules: [{ kind: 'alerting', name: 'TargetDown', query, labels, annotations: [], alerts }] }],
+    [
+      {
+        rules: [
+          { kind: 'alerting', name: ruleName, query, labels, annotations: ['promhive_target_down', 'true'], alerts },
+        ],
+      },
+    ],
     [],
-    keepsLabel,
+    labelEffect,
   )
 }
 
@@ -58,6 +65,21 @@ it.each([
   },
 )
 
+const relabelled = 'label_replace(up == 0, "team", "blue", "", "")'
+
+it.each([
+  ['up == 0', ['red', 'blue'], undefined],
+  ['up == 0', ['red'], 'firing'],
+  [relabelled, ['red'], 'firing'],
+])('for red, an own alert of blue from %s, with recent targets of %j, is %s', (query, teams, expected) => {
+  const search = {
+    name: { job: 'node', instance: 'db', distinctions: [] },
+    alertNames: [],
+    namesakes: teams.map(withTeam),
+  }
+  expect(firing(query, 'blue', null, 'Own')({ ...search, targetLabels: withTeam('red') })).toBe(expected)
+})
+
 const aggregated = 'min by (job, instance) (up) == 0'
 
 it.each([
@@ -71,7 +93,9 @@ it.each([
   [['', 'blue'], aggregated, '', null, ['ambiguous', 'ambiguous']],
   [['red', 'blue'], aggregated, '', 'red', ['ambiguous', 'ambiguous']],
   [['red', 'blue'], 'instance:up:min == 0', '', null, ['ambiguous', 'ambiguous']],
-  [['blue'], aggregated, '', null, ['firing']],
+  [['blue'], aggregated, '', null, ['ambiguous']],
+  [['red', 'blue'], relabelled, 'blue', null, ['ambiguous', 'ambiguous']],
+  [['red', 'blue'], 'up == 0 or absent(up)', 'blue', null, [undefined, 'firing']],
 ])('of the teams %j, %s with a series of %j and a rule for %j is %j', (teams, query, ofSeries, ofRule, expected) => {
   const alertOf = firing(query, ofSeries, ofRule)
   const states = teams.map((team) =>

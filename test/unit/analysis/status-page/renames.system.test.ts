@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { channels } from '../../../../protocols/bus/control.ts'
 import { outageAlerts } from '../../../../src/analysis/status-page/outage-alerts.ts'
 import { formerNamesLabel } from '../../../../src/core/model/targets/setting-labels.ts'
+import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
 import { watch, type Target } from '../../../support/paging/outages.ts'
 
 it('an outage follows a rename, and is not that of the target which takes the old name', async () => {
@@ -22,7 +23,7 @@ it('an outage follows a rename, and is not that of the target which takes the ol
   await server.pass(90)
 
   const groups = await world.run(world.server('a')!.roles.control.request(channels.ruleGroups, null))
-  const alertOf = outageAlerts(groups.flat(), [])
+  const alertOf = outageAlerts(groups.flat(), [], sourcesOf({ backend: {} }).labelEffect)
   const states = ['new', 'old'].map((instance) =>
     alertOf({ name: { job: 'node', instance, distinctions: [] }, namesakes: [], alertNames: ['TargetDown'] }),
   )
