@@ -16,6 +16,11 @@ const peerPortStep = 10
 const directory = 'data/hive'
 const launcher = fileURLToPath(new URL('../promhive.js', import.meta.url))
 
+const usage = `Usage: npm run hive [-- FLAG...]
+
+Starts a hive of ${nodeCount} nodes on this machine, with its data in ${directory}. Ctrl-C ends it.
+Every node gets the flags, which "npm start -- --help" lists.`
+
 const children: Child[] = []
 process.on('exit', () => {
   for (const child of children) child.kill()
@@ -39,6 +44,10 @@ const stopRequested = new Promise<void>((resolve) => {
 })
 
 async function main(flags: readonly string[]): Promise<number> {
+  if (flags.some((flag) => /^(-h|--help(-\w+)?)$/.test(flag))) {
+    console.log(usage)
+    return 0
+  }
   mkdirSync(directory, { recursive: true })
 
   // The nodes run NATS themselves, unless the user names a server or an older release has left its separate one
