@@ -5,11 +5,11 @@ import { openReceivers } from '../../alerting/alertmanager/receivers/open.ts'
 import type { ReceiverDependencies } from '../../alerting/alertmanager/receivers/dependencies.ts'
 import {
   integrationsToTest,
-  sendWithin,
   testNotification,
   testProblem,
   type TestAlert,
 } from '../../alerting/alertmanager/receivers/test-notification.ts'
+import { sendWithin } from '../../alerting/alertmanager/receivers/timed-send.ts'
 import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { silentLogger, type Logger } from '../../core/base/logger.ts'

@@ -4,13 +4,8 @@
 import type { TestResult } from '../../../../protocols/http/deliveries.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Receiver } from '../notification.ts'
-import {
-  integrationsToTest,
-  sendWithin,
-  testNotification,
-  testProblem,
-  type TestAlert,
-} from '../receivers/test-notification.ts'
+import { integrationsToTest, testNotification, testProblem, type TestAlert } from '../receivers/test-notification.ts'
+import { sendWithin } from '../receivers/timed-send.ts'
 import type { DeliveryLog } from './delivery-log.ts'
 
 /** `integration` is `slack` or `slack[1]`; null for all. */

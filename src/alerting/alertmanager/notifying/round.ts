@@ -16,7 +16,6 @@
 // - held alert: not resolved, but no sender or rule confirms that it still fires. It causes no repeats.
 // - stopping: after a reload or at shutdown, all waits end and no attempt begins (ending.ts).
 import { assert } from '../../../core/base/assert.ts'
-import { Cancel } from '../../../core/base/cancel.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'
 import { notified } from '../events/event-data.ts'
@@ -28,6 +27,7 @@ import type {
   ReceiverData,
   SendResult,
 } from '../notification.ts'
+import { sendWithin } from '../receivers/timed-send.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { standingOf, type LoggedNotification } from '../shared-state.ts'
 import { decide, hashesOf, notifiedHashes, type Decision, type Outcome } from './decide.ts'
@@ -439,16 +439,7 @@ export class Round {
     const { ending } = this.#flush
     if (ending.isStopping)
       return { kind: 'failed', retry: true, reason: 'contextCanceled', message: 'the Alertmanager has stopped' }
-    const cancellation = new Cancel()
-    const end = (): void => cancellation.cancel()
-    const timer = clock.after(endMs - clock.monotonicMs(), end)
-    ending.abortSignal.addEventListener('abort', end)
-    try {
-      return await this.#destination.receiver.send(notification, cancellation)
-    } finally {
-      timer.cancel()
-      ending.abortSignal.removeEventListener('abort', end)
-    }
+    return sendWithin(this.#destination.receiver, notification, endMs - clock.monotonicMs(), clock, ending.abortSignal)
   }
 
   /** Whether a reload, a stop or a partition has made an attempt fail, which says nothing about the receiver. */

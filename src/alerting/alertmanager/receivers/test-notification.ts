@@ -1,10 +1,8 @@
 // The notification of an invented alert with which a receiver is tested, by a server or by `amtool receiver test`.
 // In the code, a `Receiver` is one integration of a configured receiver, such as `slack[0]`.
-import { Cancel } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { labelsFromObject } from '../../../core/model/labels.ts'
 import { momentOf, zeroMoment } from '../../../core/model/moment.ts'
-import type { Clock } from '../../../core/ports/clock.ts'
 import type { Notification, Receiver, SendResult } from '../notification.ts'
 
 export type TestAlert = Readonly<{
@@ -59,20 +57,6 @@ export function testNotification(receiver: string, alert: TestAlert, externalUrl
     repeatIntervalMs: Infinity,
     nowMs,
   }
-}
-
-/** Makes one attempt, which is aborted after `timeoutMs`. */
-export async function sendWithin(
-  receiver: Receiver,
-  notification: Notification,
-  timeoutMs: number,
-  clock: Clock,
-): Promise<SendResult> {
-  const signal = new Cancel()
-  const timer = clock.after(timeoutMs, () => signal.cancel())
-  const result = await receiver.send(notification, signal)
-  timer.cancel()
-  return result
 }
 
 /**
