@@ -39,7 +39,9 @@ const roundedAvailability = `floor((${availability}) * 1e5) / 1e5`
 /** Likewise, to the one decimal that a graph shows. */
 const roundedSuccessRatio = `floor(${acrossRenames('avg', successRatio)} * 1e3) / 1e3`
 /** A quarter of the grid's 24 columns. */
-const quarter = { width: 6 }
+const quarter = { width: 6, noDataText: '–' }
+/** Every panel says why it is empty, because the general explanation would name the labels of other checks. */
+const noResults = { noDataText: 'No results in this time range' }
 
 const nameLabel = 'short_name'
 const legend = `{{${nameLabel}}}`
@@ -81,13 +83,9 @@ export const sites = dashboard({
         stat(
           'Slowest response',
           { slowest: slowestResponse },
-          { ...quarter, unit: 's', thresholds: { orange: 1, red: 5 }, noDataText: '–' },
+          { ...quarter, unit: 's', thresholds: { orange: 1, red: 5 } },
         ),
-        stat(
-          'Next certificate expires in',
-          { left: `min(${secondsLeft})` },
-          { ...quarter, unit: 's', noDataText: '–' },
-        ),
+        stat('Next certificate expires in', { left: `min(${secondsLeft})` }, { ...quarter, unit: 's' }),
         stat(
           'State',
           { [legend]: `sort_desc(${named(`1 - ${success}`)})` },
@@ -97,6 +95,7 @@ export const sites = dashboard({
             height: 6,
             thresholds: { orange: 1, red: 1 },
             valueTexts: { 0: 'up', 1: 'down' },
+            noDataText: 'No current result',
           },
         ),
       ],
@@ -109,6 +108,7 @@ export const sites = dashboard({
           description:
             'Rounded down, and the worst first. Promhive shows the figures of its report. Grafana shows the share of ' +
             'successful probes instead, which counts maintenance as downtime and is not weighted by time.',
+          ...noResults,
           availabilityOf: 'instance',
           kind: 'bargauge',
           unit: 'percentunit',
@@ -129,12 +129,21 @@ export const sites = dashboard({
           description: 'A blackbox exporter reports no causes.',
           noDataText: 'None',
         },
-        { ...graph('Successful probes', 'percentunit', bySite(roundedSuccessRatio)), max: 1 },
-        graph('Response time', 's', bySite(acrossRenames('avg', responseTime))),
-        stack('Average time by phase', 's', {
-          '{{phase}}': `avg by (phase) (${acrossRenames('avg', phases)})`,
-        }),
-        graph('Days until the certificate expires', 'short', bySite(acrossRenames('max', daysLeft))),
+        { ...graph('Successful probes', 'percentunit', bySite(roundedSuccessRatio)), ...noResults, max: 1 },
+        {
+          ...graph('Response time', 's', bySite(acrossRenames('avg', responseTime))),
+          noDataText: 'No response in this time range',
+        },
+        {
+          ...stack('Average time by phase', 's', {
+            '{{phase}}': `avg by (phase) (${acrossRenames('avg', phases)})`,
+          }),
+          noDataText: 'No results of a web site',
+        },
+        {
+          ...graph('Days until the certificate expires', 'short', bySite(acrossRenames('max', daysLeft))),
+          noDataText: 'No certificate was seen',
+        },
       ],
     },
   ],
