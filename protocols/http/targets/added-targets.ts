@@ -19,7 +19,7 @@ export type TargetSettings = Readonly<{
   team?: string
   /** Text that the page of a site must contain. */
   keyword?: string
-  /** The HTTP status of a site, or several with commas between them. Default: any from 200 to 299. */
+  /** The HTTP statuses of a site, such as `200,401` or `200-399`. Default: any from 200 to 299. */
   status?: string
   /** Accepts any certificate. */
   insecure?: boolean
@@ -77,6 +77,11 @@ export type TargetTrial = Readonly<{
   kind: AddedKind
   /** Why the target is down; null if it is not. */
   problem: string | null
+  /**
+   * Why saving would fail or add nothing; null if it would not. `existing` is the added target with this address, if it
+   * can be changed instead.
+   */
+  conflict: Readonly<{ problem: string; existing: AddedTarget | null }> | null
   /** What would be saved. A machine has a target for each of its exporters. */
   targets: readonly Readonly<{ instance: string; detail: string; node: string | null }>[]
   warnings: readonly string[]

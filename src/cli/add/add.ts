@@ -32,10 +32,7 @@ import { readLogin, type LoginFlags } from './login.ts'
 import { adviceOnProxy, withProxy, type ProxyFlags } from './proxy.ts'
 import { lostFlags } from './target-flags.ts'
 
-export type AddFlags = Omit<
-  TargetRequest,
-  'target' | 'everyMs' | 'graceMs' | 'headers' | 'chooseProxy' | 'keepsLoginOf'
-> &
+export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'headers' | 'chooseProxy' | 'oldId'> &
   LoginFlags &
   ProxyFlags &
   Readonly<{

@@ -5,7 +5,7 @@ import { readDuration, readPorts } from '../init/flag-values.ts'
 import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { AddFlags } from './add.ts'
-import { isName } from '../../server/targets/argument.ts'
+import { isJobName, isName, jobRule, nameRule } from '../../server/targets/argument.ts'
 
 const directoryCommand = (name: string): Command =>
   new Command(`promhive ${name}`)
@@ -30,7 +30,7 @@ export function addCommand(io: ToolIo): Command {
         "\n\nExamples:\n  promhive add web1.example.org\n  promhive add https://shop.example.org --keyword='Add to cart'\n  promhive add cron://backup --every=1d",
     )
     .option('--name <name>', 'name on pages and in notifications, instead of the host or URL', readName)
-    .option('--job <name>', 'label `job` of one exporter or check, but not of a web site', readName)
+    .option('--job <name>', 'label `job` of one exporter or check, but not of a web site', readJob)
     .option('--machine <name>', 'machine that the target belongs to, or `none`, default the one with the same host')
     .option('--team <name>', 'team whose channels get its alerts, or `none`')
     .option('--behind <name>', 'machine or target without which this one cannot be reached')
@@ -51,7 +51,7 @@ export function addCommand(io: ToolIo): Command {
     .option('--keyword <text>', 'text that the page of a web site must contain')
     .option(
       '--status <codes>',
-      'HTTP statuses that a web site must respond with, separated by commas, default any of 2xx',
+      'HTTP statuses that a web site must respond with, such as 200,401 or 200-399, default any of 2xx',
     )
     .option('--insecure', 'accept any certificate of a web site or of tls://')
     .option('--user <name>', 'user for the basic authentication of a web site, whose password is asked for')
@@ -112,6 +112,11 @@ const readCronDuration = (text: string): number =>
   readDuration(text, { minMs: 0, maxMs: Infinity, description: 'such as 30m or 1d' })
 
 function readName(text: string): string {
-  if (!isName(text)) throw new InvalidArgumentError('It must be up to 100 letters, digits and the characters _ . -')
+  if (!isName(text)) throw new InvalidArgumentError(`It must be ${nameRule}`)
+  return text
+}
+
+function readJob(text: string): string {
+  if (!isJobName(text)) throw new InvalidArgumentError(`It must be ${jobRule}`)
   return text
 }

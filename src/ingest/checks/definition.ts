@@ -11,6 +11,7 @@ import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import { labelPairs, labelValue, quote, type Labels } from '../../core/model/labels.ts'
 import { parseHttpUrl } from '../../core/ports/http-url.ts'
 import { defaultGraceMs, optionsOfTiming, parseTiming, type CronTiming } from './cron-timing.ts'
+import { parseStatuses, statusItems } from './statuses.ts'
 
 export const checkLabel = '__promhive_check__'
 /** The server sets this to `true` before it relabels a target that has `checkLabel`. */
@@ -138,7 +139,7 @@ export function optionsOfCheck(check: Check): CheckOptions {
     }
   return {
     ...(check.kind === 'http' && check.keyword !== '' && { keyword: check.keyword }),
-    ...(check.kind === 'http' && check.statuses.length > 0 && { status: check.statuses.join(',') }),
+    ...(check.kind === 'http' && check.statuses.length > 0 && { status: statusItems(check.statuses).join(',') }),
     ...(check.kind === 'http' && check.secretFile !== '' && { secretFile: check.secretFile }),
     ...('isInsecure' in check && check.isInsecure && { insecure: 'true' }),
   }
@@ -186,12 +187,11 @@ function parseHttpCheck(address: string, options: CheckOptions, isInsecure: bool
     return failure(`the keyword is longer than ${checkLimits.keywordLengthMax} characters`)
   if (!keyword.isWellFormed()) return failure('the keyword is not valid text')
 
-  const statusTexts = status === '' ? [] : status.trim().split(/\s*,\s*/)
-  if (!statusTexts.every((text) => /^[2-5]\d\d$/.test(text)))
-    return failure(`${quote(status)} is no HTTP status from 200 to 599, and no list of them such as 200,401`)
+  const statuses = status === '' ? [] : parseStatuses(status)
+  if (statuses === null)
+    return failure(`${quote(status)} is no HTTP status from 200 to 599, and no list of them such as 200,401 or 200-299`)
 
   const normalAddress = url.href === `${url.origin}/` ? url.origin : url.href
-  const statuses = statusTexts.map(Number)
   return success({ kind: 'http', address: normalAddress, keyword, statuses, isInsecure, secretFile })
 }
 

@@ -18,6 +18,7 @@ import {
   type Verdict,
 } from './result.ts'
 import { readSecrets, withoutQuotations } from './secrets.ts'
+import { statusItems } from './statuses.ts'
 
 /** A longer page, such as a download or a stream, is judged by its beginning. */
 export const pageBytesMax = 10 << 20
@@ -67,7 +68,7 @@ function judge(check: HttpCheck, probe: PageProbe, search: KeywordSearch | null)
   const failure = verdictOfFailure(probe)
   if (failure !== null && (isExpected || status < 400))
     return secretFile === '' ? failure : { ...failure, detail: withoutQuotations(failure.detail) }
-  if (!isExpected) return down(`status ${status}`, `expected ${statuses.join(' or ') || '200 to 299'}`)
+  if (!isExpected) return down(`status ${status}`, `expected ${describeStatuses(statuses)}`)
 
   const otherPage = otherPageOf(check, probe)
   const redirect = otherPage === null ? '' : ` after a redirect to ${otherPage}`
@@ -81,6 +82,9 @@ function judge(check: HttpCheck, probe: PageProbe, search: KeywordSearch | null)
   const searched = bodyBytes > pageBytesMax ? `the first ${pageBytesMax >> 20} MiB` : `the ${bodyBytes} bytes`
   return down(textMissing, `${quote(keyword)} is not in ${searched} of the page${redirect}`)
 }
+
+const describeStatuses = (statuses: readonly number[]): string =>
+  statusItems(statuses).join(' or ').replaceAll('-', ' to ') || '200 to 299'
 
 /** Where redirects have led, without what may be secret; null if that is only another spelling of the address. */
 function otherPageOf({ address, secretFile }: HttpCheck, { response }: PageProbe): string | null {

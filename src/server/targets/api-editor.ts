@@ -26,6 +26,7 @@ import type {
 } from '../../web/api/prometheus/targets/added-target-routes.ts'
 import {
   changeTargets,
+  findConflict,
   listTargets,
   removeTarget,
   saveTarget,
@@ -77,10 +78,16 @@ export class TargetEditor implements TargetEditing {
   }
 
   async try(settings: TargetSettings, oldId: string | null, signal: AbortSignal): Promise<TargetTrial> {
-    const { kind, problem, targets, warnings } = await this.#runTrial(settings, oldId, signal)
+    const trial = await this.#runTrial(settings, oldId, signal)
+    const { kind, problem, targets, warnings } = trial
+    const conflict = await findConflict(trial, this.#context)
     return {
       kind,
       problem,
+      conflict: conflict && {
+        problem: conflict.problem,
+        existing: conflict.existing && addedTargetOf(conflict.existing),
+      },
       targets: targets.map(({ labels, detail }) => ({
         instance: labels.instance,
         detail,
@@ -115,7 +122,7 @@ export class TargetEditor implements TargetEditing {
 
   /** @param oldId the target that is being changed. It keeps its login, which no client can see or send. */
   async #runTrial(settings: TargetSettings, oldId: string | null, signal: AbortSignal): Promise<Trial> {
-    const request = { ...requestOf(settings), ...(oldId !== null && { keepsLoginOf: oldId }) }
+    const request = { ...requestOf(settings), ...(oldId !== null && { oldId }) }
     const release = await this.#trials.take(signal)
     const trial = await tryTarget(request, this.#context, signal).finally(release)
     if (trial.setupChanges.length === 0) return trial

@@ -16,14 +16,27 @@ export type Argument = HttpArgument | Readonly<{ kind: 'tcp' | 'tls' | 'ping' | 
 /** Stands in for the hash of a cron job's token, which is made only when the job is saved. */
 export const unsetTokenHash = '0'.repeat(64)
 
-/** Whether `--name` accepts this text. */
-export const isName = (text: string): boolean => /^[\p{L}\p{N}_.-]{1,100}$/u.test(text)
+export const nameRule = 'up to 100 letters, digits, single spaces and the characters _ . -'
+export const jobRule = 'up to 100 letters, digits and the characters _ . -'
 
-/** A name need not be a valid host, as with ubuntu-24.04. */
-export const isOnlyAName = (text: string): boolean => isName(text) && !URL.canParse(`http://${text}`)
+/** Whether `--name` accepts this text. */
+export const isName = (text: string): boolean => /^[\p{L}\p{N}_. -]{1,100}$/u.test(text) && hasSingleSpaces(text)
+
+/** Whether `--job` accepts this text. */
+export const isJobName = (text: string): boolean => isName(text) && !text.includes(' ')
+
+/** A name need not be a valid host, as with ubuntu-24.04. That of an exporter ends in its port. */
+export function isOnlyAName(text: string): boolean {
+  const name = text.replace(/:\d+$/, '')
+  return isName(name) && !URL.canParse(`http://${name}`)
+}
+
+/** Pages would not show other spaces, so that different names would look the same. */
+const hasSingleSpaces = (text: string): boolean => !text.split(' ').includes('')
 
 /** Whether `--machine` accepts this text. Unlike other names, it may be any host, because that is its default. */
-export const isMachineName = (text: string): boolean => /^[\p{L}\p{N}_.:[\]-]{1,253}$/u.test(text)
+export const isMachineName = (text: string): boolean =>
+  /^[\p{L}\p{N}_.:[\] -]{1,253}$/u.test(text) && hasSingleSpaces(text)
 
 /** Whether `--team` accepts this text. It allows more than other names, because people also write it by hand. */
 export const isTeamName = (text: string): boolean => /^\P{C}{1,100}$/u.test(text) && text === text.trim()
@@ -55,10 +68,10 @@ function parseHttpArgument(text: string, isPage: boolean): HttpArgument {
     )
   // A path, query or fragment is allowed only together with a scheme
   const lacksNeededScheme = !hasScheme && /[/?#]/.test(text)
-  if (url === null || !plainHttpUrl.test(url.href) || lacksNeededScheme)
+  if (url === null || !plainHttpUrl.test(url.href) || url.port === '0' || lacksNeededScheme)
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot use ${JSON.stringify(text.replace(/\?.+/s, '?…'))}: give HOST, HOST:PORT, or a URL that begins with http://, https://, tcp://, tls://, ping:// or cron://`,
+      `cannot use ${JSON.stringify(text.replace(/\?.+/s, '?…'))}: ${mistakeIn(text)}`,
     )
 
   url.hash = ''
@@ -77,6 +90,21 @@ function parseHttpArgument(text: string, isPage: boolean): HttpArgument {
   url.pathname = '/metrics'
   const hasPort = /:\d+$/.test(host)
   return { kind: hasPort ? 'exporter' : 'machine', url }
+}
+
+/** What is wrong with an address that `parseHttpArgument` cannot use, and how to correct it. */
+function mistakeIn(text: string): string {
+  const schemes = 'http://, https://, tcp://, tls://, ping:// or cron://'
+  const [, scheme = '', authority = '', rest = ''] = /^(\w+:\/+)?([^/?#]*)(.*)$/s.exec(text)!
+  const port = /^(?:\[.*\]|[^:]*):([^:]*)$/.exec(authority)?.[1]
+
+  if (/\s/.test(authority)) return 'an address has no spaces. Remove them, or give the host instead of its name'
+  if (scheme !== '' && !/^https?:\/\/$/i.test(scheme)) return `give a URL that begins with ${schemes}`
+  if (port !== undefined && port !== '' && !(Number(port) >= 1 && Number(port) <= 65_535))
+    return 'the port must be a number from 1 to 65535'
+  if (scheme === '' && rest !== '') return 'for a web site, give a URL that begins with http:// or https://'
+  if (scheme !== '') return 'its host is neither a valid name nor an IP address'
+  return `give HOST, HOST:PORT, or a URL that begins with ${schemes}`
 }
 
 /** The target as it is written to a file. */

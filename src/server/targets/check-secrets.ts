@@ -40,7 +40,7 @@ export async function separateSecrets(
   const warnings = showsQuery ? ['Every viewer sees the query of this URL. To hide it, remove and add the check.'] : []
 
   const url = hiddenQuery.test(given.address) ? storedUrl(given.address, listed, files) : given.address
-  const old = listed.find(({ file }) => files.idOf(file) === request.keepsLoginOf)
+  const old = listed.find(({ file }) => files.idOf(file) === request.oldId)
   const oldSecrets = old === undefined ? null : files.secretsOf(old)
   // A login and a proxy are only meant for their site
   const kept = oldSecrets !== null && new URL(oldSecrets.url).origin === new URL(url).origin ? oldSecrets : null

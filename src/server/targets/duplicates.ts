@@ -12,12 +12,10 @@ import { optionsOfRequest, type TargetRequest } from './request.ts'
 import { labelOfSetting } from './settings.ts'
 import type { FileTarget, NewTarget, TargetFiles } from './target-files.ts'
 
-/** The listed target that is the same as the new one. Throws if another target is in its way. */
-export function findDuplicate(
-  target: NewTarget,
-  listed: readonly FileTarget[],
-  files: TargetFiles,
-): FileTarget | undefined {
+/** A listed target that is the `same` as a new one, has its address with other `options`, or only its `name`. */
+export type Match = Readonly<{ kind: 'same' | 'options' | 'name'; other: FileTarget }>
+
+export function findMatch(target: NewTarget, listed: readonly FileTarget[], files: TargetFiles): Match | null {
   const { address, labels } = target
   const check = checkOfLabels(labelsFromObject({ ...labels, __address__: address }))?.value ?? null
   const atAddress = findAtAddress(target, listed, files)
@@ -26,22 +24,32 @@ export function findDuplicate(
       isDeepStrictEqual(optionsOf(other.check), optionsOf(check)) &&
       isDeepStrictEqual(files.secretsOf(other), target.secrets ?? null),
   )
-  if (same !== undefined) return same
+  if (same !== undefined) return { kind: 'same', other: same }
 
   // A cron job reports under its address, so it cannot have a second check
   const differing = atAddress.find(({ instance }) => instance === labels.instance || check?.kind === 'cron')
-  if (differing !== undefined) {
-    const alternative = check?.kind === 'cron' ? '' : ', or give this one another name'
-    throw new PromhiveError(
-      'BAD_REQUEST',
-      `cannot add ${address}: it is in ${differing.file} with other options. Replace that check${alternative}`,
-      { isReplaceable: true },
-    )
-  }
+  if (differing !== undefined) return { kind: 'options', other: differing }
 
   const sameNamed = listed.find((other) => other.instance === labels.instance)
-  if (sameNamed !== undefined) throw nameIsTaken(sameNamed)
-  return undefined
+  return sameNamed === undefined ? null : { kind: 'name', other: sameNamed }
+}
+
+/** The listed target that is the same as the new one. Throws if another target is in its way. */
+export function findDuplicate(
+  target: NewTarget,
+  listed: readonly FileTarget[],
+  files: TargetFiles,
+): FileTarget | undefined {
+  const match = findMatch(target, listed, files)
+  if (match?.kind === 'name') throw nameIsTaken(match.other)
+  if (match?.kind !== 'options') return match?.other
+
+  const alternative = target.address.startsWith('cron://') ? '' : ', or give this one another name'
+  throw new PromhiveError(
+    'BAD_REQUEST',
+    `cannot add ${target.address}: it is in ${match.other.file} with other options. Replace that check${alternative}`,
+    { isReplaceable: true },
+  )
 }
 
 /** The listed target that has the name of the new one, or else the only one with its address. */

@@ -3,6 +3,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import type { Http } from '../../core/ports/http.ts'
 import { addressOf, type HttpArgument } from './argument.ts'
 import { identifyExporter, knownExporters, nodeExporterPort, portOf, wellKnownPorts } from './exporters.ts'
+import { withAdvice } from './failure-advice.ts'
 import type { Findings } from './findings.ts'
 import type { TargetRequest } from './request.ts'
 import type { NewTarget } from './target-files.ts'
@@ -39,8 +40,9 @@ export async function tryExporters(
     const job = request.job ?? usualExporter?.job ?? `port-${portOf(url)}`
     const isNodeExporter = job === 'node' || usualExporter?.job === 'node'
     const checkAdvice = `To check only that it responds, add ${isMachine ? 'ping' : 'tcp'}://${addressOf(argument)}`
+    const explained = isMachine ? `${problem}\n${installAdvice} ` : `${withAdvice(problem, url.href)}\n`
     return {
-      problem: `${problem}\n${isMachine ? `${installAdvice} ` : ''}For a web site, give its URL. ${checkAdvice}`,
+      problem: `${explained}For a web site, give its URL. ${checkAdvice}`,
       targets: [{ ...exporterTarget(url, job, request.name), detail: `${job}, down`, isNodeExporter }],
       warnings: [],
     }

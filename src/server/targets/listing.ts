@@ -84,11 +84,11 @@ export async function asListed(text: string, listed: readonly FileTarget[]): Pro
 /**
  * Returns a test for the targets that an argument selects, by their address or their name. A machine
  * matches on all ports, and the URL of an exporter only with its path.
- * @param argument the parsed `text`; null if that is only the name of a machine.
+ * @param argument the parsed `text`; null if that is only a name.
  */
 function targetFilter(text: string, argument: Argument | null): (target: FileTarget) => boolean {
   const names = argument === null ? [text] : [text, addressOf(argument)]
-  const isMachine = argument === null || argument.kind === 'machine'
+  const isMachine = argument === null ? withoutPort(text) === text : argument.kind === 'machine'
   const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
 
   return ({ address, instance, metricsPath }) => {

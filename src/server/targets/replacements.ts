@@ -44,9 +44,10 @@ export async function tryReplacements(request: TargetRequest, context: TargetCon
   const { request: present } = describeTarget(old, null, files)
   // Without a scheme, the argument may be the name of an exporter, and says nothing of its path
   const target = named === undefined && text.includes('://') ? text : present.target
-  const changed = keepsDefinition(request)
-    ? { ...present, ...request, target }
-    : { ...(named !== undefined && { name: text }), ...request, target: named?.address ?? text }
+  const renewed =
+    isOnlyAName(text) || named !== undefined ? { name: present.name ?? text, ...request, target } : request
+  const changed = { ...(keepsDefinition(request) ? { ...present, ...request, target } : renewed) }
+  for (const name of removableOptions) if (request[name] === noSetting) delete changed[name]
   return { replacements: [await tryInPlaceOf(old, changed, files, context)], isMachine: false }
 }
 
@@ -60,6 +61,7 @@ async function identityOf(
   // A keyword that is kept has made a web site even of the URL of /metrics
   const isListedPage = keepsDefinition(request) && listed.some(({ address }) => address === target)
   const isPage = isListedPage || (request.keyword ?? request.status) !== undefined
+  if (isOnlyAName(target) && withoutPort(target) !== target) return { address: target, labels: { instance: target } }
   const argument = isOnlyAName(target) ? null : parseArgument(target, { isPage })
   if (argument === null || argument.kind === 'machine')
     throw new PromhiveError('NOT_FOUND', `cannot replace ${target}: \`promhive add\` has written no such target`)
@@ -80,15 +82,21 @@ async function tryInPlaceOf(
 ): Promise<Replacement> {
   const id = files.idOf(old.file)
   const merged = withKeptSettings(request, describeTarget(old, id, files).request)
-  return { id, trial: await tryTarget({ ...merged, keepsLoginOf: id }, context) }
+  return { id, trial: await tryTarget({ ...merged, oldId: id }, context) }
 }
 
 /** These say what a target is, and are given together: leaving one out removes it. */
 const definingOptions = ['name', 'job', 'keyword', 'status', 'insecure', 'everyMs', 'schedule', 'graceMs'] as const
 
-/** True for a request that only changes other things, such as a team, a setting or a login. */
+/** `none` removes these, like a setting. */
+const removableOptions = ['keyword', 'status'] as const
+
+/** True for a request that only removes options, or changes other things, such as a team, a setting or a login. */
 function keepsDefinition({ target: _, ...options }: TargetRequest): boolean {
-  return Object.keys(options).length > 0 && definingOptions.every((name) => options[name] === undefined)
+  const removed: readonly string[] = removableOptions.filter((name) => options[name] === noSetting)
+  const isGiven = (name: (typeof definingOptions)[number]): boolean =>
+    options[name] !== undefined && !removed.includes(name)
+  return Object.keys(options).length > 0 && !definingOptions.some(isGiven)
 }
 
 /** Adds the old time zone, and each old setting that the request neither gives nor removes. */

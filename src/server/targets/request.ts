@@ -6,9 +6,12 @@ import { withoutQuery } from '../../core/model/net/url.ts'
 import { optionsOfCheck, parseCheck, type Check } from '../../ingest/checks/definition.ts'
 import {
   addressOf,
+  isJobName,
   isMachineName,
   isName,
   isTeamName,
+  jobRule,
+  nameRule,
   parseArgument,
   unsetTokenHash,
   type Argument,
@@ -35,7 +38,7 @@ type TargetDescription = Readonly<{
   ports?: readonly number[]
   /** Text that the page of a site must contain. */
   keyword?: string
-  /** The HTTP statuses with which a site may respond, such as `401` or `200,401`. */
+  /** The HTTP statuses with which a site may respond, such as `401`, `200,401` or `200-299`. */
   status?: string
   /** Accepts any certificate. */
   insecure?: boolean
@@ -43,8 +46,8 @@ type TargetDescription = Readonly<{
   headers?: Readonly<Record<string, string>>
   /** Returns the proxy for a site's URL, in place of its job's. It may have a password. Null removes a kept one. */
   chooseProxy?: (url: string) => string | null
-  /** The id of a check whose headers and proxy apply if none are given. */
-  keepsLoginOf?: string
+  /** The id of the target that is being changed. Its headers and proxy apply if none are given. */
+  oldId?: string
   /** Lets a new host get the credentials of the job. */
   jobCredentials?: boolean
   /** How often a cron job runs, and how late it may be. */
@@ -66,15 +69,14 @@ export function parseTarget(
   return parseArgument(request.target, { isPage: request.keyword !== undefined || request.status !== undefined })
 }
 
-/** Throws unless the request is valid. */
-export function parseRequest(request: TargetRequest): ParsedRequest {
+/** Throws unless the request is valid. `present` has the settings of the target that is being changed. */
+export function parseRequest(request: TargetRequest, present: MonitoringSettings = {}): ParsedRequest {
   const { name, job, keyword, status, insecure, everyMs, graceMs, schedule, timezone } = request
   const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
-  for (const text of [name, job])
-    if (text !== undefined && !isName(text))
-      throw refusal(`cannot use ${JSON.stringify(text)}: a name has up to 100 letters, digits and the characters _ . -`)
+  if (name !== undefined && !isName(name)) throw refusal(`cannot use ${JSON.stringify(name)}: a name has ${nameRule}`)
+  if (job !== undefined && !isJobName(job)) throw refusal(`cannot use ${JSON.stringify(job)}: a job has ${jobRule}`)
   if (request.machine !== undefined && !isMachineName(request.machine))
-    throw refusal(`cannot use ${JSON.stringify(request.machine)} for a machine: give a host, or a name without spaces`)
+    throw refusal(`cannot use ${JSON.stringify(request.machine)} for a machine: give a host or a name`)
   if (request.team !== undefined && !isTeamName(request.team))
     throw refusal(`cannot use ${JSON.stringify(request.team)} for a team: give a name of up to 100 characters, or none`)
   // As from an unset variable of the shell. The check would then pass with any page
@@ -92,7 +94,7 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
   const [givenOption] = Object.entries(options).flatMap(([option, value]) => (value === undefined ? [] : [option]))
   const argument = parseTarget(request)
   const address = addressOf(argument)
-  const settings = parseSettings(request, argument.kind)
+  const settings = parseSettings(request, argument.kind, present)
   if (request.headers !== undefined && argument.kind !== 'site')
     throw refusal(`cannot add ${address}: only the check of a web site can have a login or headers of its own`)
   if (request.chooseProxy !== undefined && argument.kind !== 'site')

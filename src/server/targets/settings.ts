@@ -62,15 +62,23 @@ const formats: Readonly<Record<SettingName, Format>> = {
 
 const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
 
-/** The given settings in their normal form. Throws if one is invalid, or makes no sense for this kind of target. */
-export function parseSettings(given: MonitoringSettings, kind: AddedKind): MonitoringSettings {
+/**
+ * The given settings in their normal form. Throws if one is invalid, or makes no sense for this kind of target.
+ * @param present those that the target has already. They pass, because people may write other values by hand.
+ */
+export function parseSettings(
+  given: MonitoringSettings,
+  kind: AddedKind,
+  present: MonitoringSettings,
+): MonitoringSettings {
   const settings: { [Name in SettingName]?: string } = {}
   for (const name of settingNames) {
     if (given[name] === undefined) continue
     if (!settingsByKind[kind].includes(name))
       throw refusal(`a target of the kind ${kind} has no setting "${flagOf(name)}"`)
 
-    const { value: text, problem } = formats[name](given[name].trim())
+    const { value: text, problem } =
+      given[name] === present[name] ? success(given[name]) : formats[name](given[name].trim())
     if (problem !== null) throw refusal(`"${flagOf(name)}" ${problem}`)
     settings[name] = text
   }
@@ -91,23 +99,23 @@ export function ownTimeoutMs(settings: MonitoringSettings, job: Timing): number 
   return settings.timeout === undefined && timeoutMs === job.timeoutMs ? undefined : timeoutMs
 }
 
-/** Throws if the settings contradict each other, the job or the server's lookback. */
-export function labelsOfSettings(
-  settings: MonitoringSettings,
-  job: Timing,
-  lookbackMs: number,
-): Record<string, string> {
+/** Null unless rules would lose sight of the target between two samples, each of which has the time of its scrape. */
+export function lookbackProblem(settings: MonitoringSettings, job: Timing, lookbackMs: number): string | null {
+  const { intervalMs, timeoutMs } = timingOf(settings, job)
+  if ((settings.interval ?? settings.timeout) === undefined || intervalMs + timeoutMs < lookbackMs) return null
+  return (
+    `the interval of ${printDuration(intervalMs)} and the timeout of ${printDuration(timeoutMs)} must add up to ` +
+    `less than ${printDuration(lookbackMs)}, after which alerts no longer see a sample (--query.lookback-delta)`
+  )
+}
+
+/** Throws if the settings contradict each other or the job. */
+export function labelsOfSettings(settings: MonitoringSettings, job: Timing): Record<string, string> {
   const { intervalMs, timeoutMs } = timingOf(settings, job)
   const interval = printDuration(intervalMs)
   const timeout = printDuration(timeoutMs)
   if (timeoutMs > intervalMs)
     throw refusal(`the timeout of ${timeout} is longer than the interval of ${interval}: give a longer "interval" too`)
-  // A sample has the time at which its scrape began. Rules would lose sight of the target before the next one arrives
-  if ((settings.interval ?? settings.timeout) !== undefined && intervalMs + timeoutMs >= lookbackMs)
-    throw refusal(
-      `the interval of ${interval} and the timeout of ${timeout} must add up to less than ${printDuration(lookbackMs)}, ` +
-        'after which alerts no longer see a sample (--query.lookback-delta)',
-    )
   if ((msOf(settings.slowAbove) ?? 0) >= timeoutMs)
     throw refusal(`"slow-above" must be less than the timeout of ${timeout}, after which the check fails`)
 

@@ -26,15 +26,17 @@ import { planSetup } from './check-setup.ts'
 import { jobReading, type Folder } from './configuration.ts'
 import { inSlices, type TargetContext } from './context.ts'
 import { tryExporters, warningsOfExporter } from './exporter-trial.ts'
+import { withAdvice } from './failure-advice.ts'
 import type { Findings, TriedTarget } from './findings.ts'
 import { refuseForeignCredentials } from './job-credentials.ts'
 import { asListItem, machinesJobYaml, sitesJob } from './jobs.ts'
+import { settingsOf } from './listing.ts'
 import { chooseMachine } from './machines.ts'
 import { resolveParent } from './parents.ts'
 import type { SetupChange } from './planned-edits.ts'
 import { hasOptions, parseRequest, type TargetKind, type TargetRequest } from './request.ts'
 import { warningsOfSettings } from './setting-rules.ts'
-import { labelOfSetting, labelsOfSettings, ownTimeoutMs, timingOf } from './settings.ts'
+import { labelOfSetting, labelsOfSettings, lookbackProblem, ownTimeoutMs, timingOf } from './settings.ts'
 import { TargetFiles, type FileTarget, type NewTarget } from './target-files.ts'
 
 type PlacedFindings = Findings &
@@ -63,9 +65,11 @@ export type Trial = PlacedFindings & Readonly<{ request: TargetRequest; kind: Ta
 
 /** Saves nothing. Throws if the request is invalid, but not if the target is down. */
 export async function tryTarget(request: TargetRequest, context: TargetContext, signal?: AbortSignal): Promise<Trial> {
-  const { argument, check: givenCheck, settings: givenSettings } = parseRequest(request)
   const files = await TargetFiles.open(context)
   const listed = await files.list()
+  const old = listed.find(({ file }) => files.idOf(file) === request.oldId)
+  const presentSettings = old === undefined ? {} : settingsOf(old, files)
+  const { argument, check: givenCheck, settings: givenSettings } = parseRequest(request, presentSettings)
   const { behind } = givenSettings
   const settings = { ...givenSettings, ...(behind !== undefined && { behind: resolveParent(behind, listed) }) }
   const separated = givenCheck?.kind === 'http' ? await separateSecrets(givenCheck, request, listed, files) : null
@@ -98,9 +102,15 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   }
   const findings = await tryByKind()
 
+  // An interval that was written by hand must not keep a target from being changed
+  const tooRare = lookbackProblem(settings, findings.scrapeJob.options, context.lookbackMs)
+  const keepsTiming = settings.interval === presentSettings.interval && settings.timeout === presentSettings.timeout
+  if (tooRare !== null && !keepsTiming) throw new PromhiveError('BAD_REQUEST', tooRare)
+
   const mayBeExporter = argument.kind === 'site' && request.keyword === undefined && secrets?.proxyUrl === undefined
   const warnings = [
     ...findings.warnings,
+    ...(tooRare === null ? [] : [`Warning: ${tooRare}`]),
     ...(separated?.warnings ?? []),
     ...(await warningsOfSettings(settings, argument.kind, files.config, context)),
     ...(mayBeExporter ? await warningsOfExporter(argument.url, context.ports.http) : []),
@@ -111,7 +121,7 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
     ...(machine !== '' && { [machineLabel]: machine }),
     ...(team !== noTeam && { [teamLabel]: team }),
     ...(nodeName !== null && { [nodeLabelName]: nodeName }),
-    ...labelsOfSettings(settings, findings.scrapeJob.options, context.lookbackMs),
+    ...labelsOfSettings(settings, findings.scrapeJob.options),
   }
   const targets = findings.targets.map((target) => withLabels(target, labels))
   return { ...findings, targets, warnings, request, kind: argument.kind, address }
@@ -216,7 +226,7 @@ async function runOnce(
   })
   if (state === 'up') return { failure: null, detail, warning }
   const reason = detail.includes(cause) ? detail : `${cause}: ${detail}`
-  if (state === 'down') return { failure: reason, detail: `down: ${cause}` }
+  if (state === 'down') return { failure: withAdvice(reason, check.address), detail: `down: ${cause}` }
   return { failure: `the server cannot run this check: ${reason}`, detail: `not checked: ${cause}` }
 }
 

@@ -7,6 +7,9 @@ const tokenHash = 'a'.repeat(64)
 it.each([
   [' HTTPS://Shop.Example.org/#top ', {}, { address: 'https://shop.example.org', statuses: [] }],
   ['http://shop/a?b=c', { status: '200, 401', keyword: ' "€" ' }, { statuses: [200, 401], keyword: ' "€" ' }],
+  ['http://shop', { status: '200 to 202 or 401' }, { statuses: [200, 201, 202, 401] }],
+  ['http://shop', { status: '301 – 302 200' }, { statuses: [301, 302, 200] }],
+  ['http://shop', { status: '2XX,204' }, { statuses: Array.from({ length: 100 }, (_, i) => 200 + i) }],
   ['tcp://DB1:80/', {}, { address: 'tcp://db1:80', host: 'db1', port: 80 }],
   ['tcp://[FD00:0::1]:22', {}, { address: 'tcp://[fd00::1]:22', host: 'fd00::1' }],
   // A browser would read 010 as 8, and so check another machine
@@ -33,7 +36,10 @@ it.each([
   ['https://me:secret@shop', {}, 'user or a password'],
   [`https://shop/${'a'.repeat(2_000)}`, {}, 'longer than 2000'],
   ['https://shop', { keyword: 'a'.repeat(1_001) }, 'longer than 1000'],
-  ['https://shop', { status: '2xx' }, 'no HTTP status'],
+  ['https://shop', { status: '1xx' }, 'no HTTP status'],
+  ['https://shop', { status: '299-200' }, 'no HTTP status'],
+  ['https://shop', { status: '200,' }, 'no HTTP status'],
+  ['https://shop', { status: 'ok' }, 'no HTTP status'],
   ['https://shop', { insecure: 'yes' }, 'true or false'],
   ['tcp://db1', {}, 'a host and a port'],
   ['tcp://db1:65536', {}, 'a host and a port'],
