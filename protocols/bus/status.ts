@@ -25,6 +25,8 @@ export type ActiveTarget = Readonly<{
   isMoving?: boolean
   /** In a hive: which node does this work and why, if that is unusual. */
   ownerReason?: string
+  /** Set if `health` is that of the target's probe, and not of its scrape. Only with the filter's `probes`. */
+  probe?: ProbeProblem
 }>
 export type TargetFilter = Readonly<{
   /** Selects all pools if it is missing or ''. */
@@ -35,7 +37,13 @@ export type TargetFilter = Readonly<{
   searchesDiscovery?: boolean
   /** Matchers that restrict a tenant's request. */
   scope?: readonly Matcher[]
+  /** Gives these targets the health of their probes. */
+  probes?: ProbeProblems
 }>
+/** `notRun`: the server cannot run the check. */
+export type ProbeProblem = 'failed' | 'notRun'
+/** The targets with each problem, by the `hashOfLabels` of their labels, so that very many fit into a message. */
+export type ProbeProblems = Readonly<Record<ProbeProblem, readonly number[]>>
 export type TargetSelection = TargetFilter &
   Readonly<{
     /** Selects all states if it is missing or empty. */
@@ -52,7 +60,7 @@ export type TargetCounting = TargetFilter & Readonly<{ movingHashes?: readonly n
 export type TargetCount = Readonly<{
   scrapePool: string
   health: TargetHealth
-  /** The scrape error without its addresses; '' unless the targets are down. */
+  /** The scrape error without its addresses; '' unless the scrapes fail. */
   reason: string
   count: number
   /** Set if this entry counts a single target that is moving between nodes. */

@@ -61,12 +61,17 @@ export type TargetsOverview = Readonly<{
     down: number
     unknown: number
     /** May contain fewer targets than the counts. */
-    targets: readonly Omit<
-      TargetsData['activeTargets'][number],
-      'discoveredLabels' | 'scrapePool' | 'globalUrl' | 'scrapeInterval' | 'scrapeTimeout'
-    >[]
+    targets: readonly OverviewTarget[]
   }>[]
 }>
+export type OverviewTarget = Omit<
+  ActiveTargetData,
+  'discoveredLabels' | 'scrapePool' | 'globalUrl' | 'scrapeInterval' | 'scrapeTimeout'
+> &
+  Readonly<{
+    /** With the parameter `probes`: set if the scrape has succeeded, and `health` is that of the target's probe. */
+    probe?: 'failed' | 'notRun'
+  }>
 /**
  * Exactly one of `scrapePool` and `alertmanagers` names the section to which the discovery belongs; the other one is
  * ''.

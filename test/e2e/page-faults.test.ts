@@ -260,7 +260,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
       /1 site down[^]*Sites down\s+1 of 2/,
     )
     await open('targets')
-    await eventually(text).toMatch(/Sites\s+Down\s+\S+blog[^]*2 of 2 scraped\s+Site down\s+\S+blog/)
+    await eventually(text).toMatch(/Sites\s+Down\s+\S+blog[^]*1 of 2 up\s+Site down\s+\S+blog/)
     expect(await text()).toMatch(/Sites down\s+1\s+of 2/)
     expect(await page.getByText('site down').count()).toBe(1)
     await pictures('dead-site')

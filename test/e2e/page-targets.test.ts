@@ -14,8 +14,14 @@ const missing = process.platform === 'linux' ? missingPrograms('chromium') : 'sk
 const password = 'correct horse'
 const widths = [1280, 390]
 
+const startMachine = (port = 0) =>
+  Exporter.start(
+    (_, response) => response.writeHead(200, { 'Content-Type': 'text/plain' }).end('node_boot_time_seconds 1\n'),
+    port,
+  )
+
 describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { timeout: 120_000 }, () => {
-  let volume, browser, page, shop, database, machine, mail, pager, cronCommand
+  let volume, browser, page, shop, database, machine, machinePort, mail, pager, cronCommand
   let shopPage = 'Add to <cart>'
   const summaries = []
 
@@ -66,9 +72,8 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
   beforeAll(async () => {
     shop = await Exporter.start((_, response) => response.end(shopPage))
     database = await Exporter.start((_, response) => response.end())
-    machine = await Exporter.start((_, response) =>
-      response.writeHead(200, { 'Content-Type': 'text/plain' }).end('node_load1 1\n'),
-    )
+    machine = await startMachine()
+    machinePort = machine.address.split(':')[1]
     mail = createServer({ cert: serverCertificate, key: serverKey }, (socket) => socket.on('error', () => {}).resume())
     await once(mail.listen(0, '127.0.0.1'), 'listening')
     pager = await Exporter.start(async (request, response) => {
@@ -103,6 +108,12 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await tryNew(`http://${shop.address}`, { 'must contain': 'Add to basket' })
     await eventually(() => dialog().getByRole('alert').innerText()).toContain('text missing')
     await button('Save anyway').waitFor()
+    // A second Enter tries again, and saves nothing
+    const retried = page.waitForResponse(/added_targets\/try/)
+    await dialog().getByLabel('must contain').press('Enter')
+    await retried
+    await button('Save anyway').waitFor()
+    expect(await volume.run('list')).not.toContain(shop.address)
     await expectAccessible(page)
     await pictures('failed-try')
 
@@ -110,6 +121,18 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await button('Try').click()
     await button('Save').click()
     await eventually(() => addedRow(shop.address).innerText()).toContain('contains “to <cart>”')
+  })
+
+  it('says at the try that a target exists, and offers to change it', async () => {
+    await tryNew(`http://${shop.address}`, { 'Expected status': '200 to 299' })
+    await dialog().getByText(`http://${shop.address} is already monitored, with other options.`).waitFor()
+    expect(await dialog().innerText()).not.toMatch(/Save|\.yml/)
+    await pictures('duplicate')
+
+    await button('Change that one').click()
+    await button('Try').click()
+    await button('Save').click()
+    await eventually(() => addedRow(shop.address).innerText()).toContain('contains “to <cart>”, status 200-299')
   })
 
   it('adds the other kinds on a phone', async () => {
@@ -159,6 +182,18 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await expectAccessible(page)
     await pictures('list')
 
+    // Counts, filters and rows agree
+    const poolRows = page.locator('main li[data-state]').filter({ hasText: 'took' })
+    const failing = new RegExp([...Object.keys(causes), 'web1'].join('|'))
+    await page.getByRole('button', { name: /^Down\s*5$/ }).click()
+    await eventually(() => poolRows.allInnerTexts()).toEqual(Array(5).fill(expect.stringMatching(/^\s*(Site d|D)own/)))
+    await pictures('down')
+    await page.goto(`${volume.url}/targets?health=up`)
+    const upCount = async () => Number(/\d+/.exec(await page.getByRole('button', { name: /^Up\s*\d/ }).innerText()))
+    await poolRows.first().waitFor()
+    expect(await poolRows.count()).toBe(await upCount())
+    expect((await poolRows.allInnerTexts()).join()).not.toMatch(failing)
+
     await page.goto(`${volume.url}/overview`)
     const rows = page.getByRole('region', { name: 'Checks', exact: true }).getByRole('listitem')
     for (const [name, cause] of Object.entries(causes))
@@ -183,6 +218,13 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
       expect(panel).not.toContain('http://')
     }
     await pictures('dashboard')
+
+    await page.goto(`${volume.url}/dashboard?uid=promhive-sites&from=now-5m&var-instance=cron://backup`)
+    await page.setViewportSize({ width: 1280, height: 2000 })
+    await panelsSettled(page)
+    await page.getByText('No certificate was seen').waitFor()
+    expect((await page.locator('[data-panel]').allInnerTexts()).join()).not.toMatch(/No data|db1|mail/)
+    await pictures('empty-panels')
   })
 
   it('keeps the settings and the history of a check through a rename, and shows no twin', async () => {
@@ -222,6 +264,26 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await panelsSettled(page)
     for (const name of ['Causes of failures', 'Successful probes', 'Response time'])
       await eventually(() => page.getByRole('region', { name }).innerText()).toMatch(/store/)
+  })
+
+  it('shows no twin of a check or a machine with a new job', async () => {
+    machine = await startMachine(Number(machinePort))
+    for (const name of ['mail', 'web1']) {
+      await page.goto(`${volume.url}/targets`)
+      await page.getByRole('button', { name: `Change ${name}` }).click()
+      await dialog().getByLabel('Label "job"').fill('office')
+      await button('Try').click()
+      await button(/^Save/).click()
+      await dialog().waitFor({ state: 'detached' })
+    }
+    await expectAfterReload(page.locator('main'), /office[^]*office[^]*took[^]*office[^]*took/)
+
+    await page.goto(`${volume.url}/overview`)
+    for (const [region, name] of Object.entries({ Checks: 'mail', Machines: 'web1' })) {
+      const section = page.getByRole('region', { name: region, exact: true })
+      await expectAfterReload(section, new RegExp(`^(?![^]*(No data|job=))[^]*${name}`))
+      expect(await section.getByRole('link', { name }).count()).toBe(1)
+    }
   })
 
   it('removes a check, also from the overview', async () => {

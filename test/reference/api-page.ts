@@ -63,7 +63,8 @@ function additions(): string[] {
     '## Additions to `/api/v1`',
     '### Summarize targets',
     paragraph(`\`GET /api/v1/targets/overview\` returns counts, the reasons of failures, and the worst 1,000 targets.
-      \`scrapePool\`, \`health\` and \`search\` choose among them.`),
+      \`scrapePool\`, \`health\` and \`search\` choose among them. With \`probes=true\`, a failing check or probe
+      counts as down.`),
     ...exampleOf('GET /api/v1/targets/overview'),
     '### List failures of service discovery',
     '`GET /api/v1/targets/discovery` says which sections cannot be refreshed, why, and since when.',

@@ -55,6 +55,7 @@ export class FakeBackend implements ApiBackend {
   readonly asked: { what: string; with: unknown }[] = []
   readonly cluster = null
   alertmanager: ApiBackend['alertmanager'] = null
+  postedAlerts: ApiBackend['postedAlerts'] = () => []
   state: 'starting' | 'ready' | 'stopping' = 'ready'
   /** Thrown by the next asynchronous question. */
   failWith: unknown = null

@@ -67,6 +67,7 @@ export type BackendDependencies = ReadDependencies &
     | 'profiles'
     | 'cluster'
     | 'alertmanager'
+    | 'postedAlerts'
     | 'statusPage'
   > &
   Readonly<{
@@ -196,6 +197,7 @@ export function apiBackend(deps: BackendDependencies): ServerBackend {
     profiles: deps.profiles,
     cluster: deps.cluster,
     alertmanager: deps.alertmanager,
+    postedAlerts: deps.postedAlerts,
   }
 }
 

@@ -8,14 +8,14 @@ import type { AlertCounts } from '../../../../protocols/http/prometheus-response
 import type { QueriesOfServer, QueryOfServer } from '../../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { labelsToObject, labelValue, metricNameLabel } from '../../../core/model/labels.ts'
-import { equals } from '../../../core/model/matcher.ts'
+import { labelsToObject, labelValue, type Labels } from '../../../core/model/labels.ts'
 import { success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
 import { alertmanagerRoutes } from './alertmanager-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
 import { discoveredCounts } from './targets/discovered-counts.ts'
+import { probesWith } from './targets/probe-health.ts'
 import { queryCostsRoute } from './usage/query-costs-route.ts'
 import { noLimit } from './parameters.ts'
 import type { KnownQuery } from './query-routes.ts'
@@ -52,7 +52,10 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         // An agent has neither queries nor rules. If the probes cannot be read, the other counts are still returned.
         const sitesDownPromise = options.agent
           ? 0
-          : countSitesDown(backend, clock.nowMs(), cancellation).catch(() => null)
+          : probesWith('failed', backend, clock.nowMs(), cancellation).then(
+              ({ length }) => length,
+              () => null,
+            )
         const warnings = new Set<string>()
         const targetCounts = await targets.counts(allTargets, warnings)
         const downCounts = targetCounts.filter(({ health }) => health === 'down')
@@ -60,7 +63,8 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         // Members of the hive that no longer send heartbeats. `cluster` is null on a single server
         const nodesSilent = cluster?.status().nodes.filter((node) => !hasLeft(node) && !node.alive).length ?? 0
 
-        const alertCounts = countAlerts(options.agent ? [] : await rules.groups(warnings, { onlyAlerts: true }))
+        const groups = options.agent ? [] : await rules.groups(warnings, { onlyAlerts: true })
+        const alertCounts = countAlerts(groups, backend.postedAlerts())
         const data: AlertCounts = { ...alertCounts, targetsDown, sitesDown: await sitesDownPromise, nodesSilent }
         return success(data, [...warnings])
       },
@@ -144,36 +148,31 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
 }
 
 /** Counts the firing and the pending alerts, and the firing ones by their label `severity`. */
-function countAlerts(groups: readonly RuleGroupStatus[]): Pick<AlertCounts, 'firing' | 'pending' | 'severities'> {
+function countAlerts(
+  groups: readonly RuleGroupStatus[],
+  posted: readonly Labels[],
+): Pick<AlertCounts, 'firing' | 'pending' | 'severities'> {
   const counts = { firing: 0, pending: 0 }
   const severities = new Map<string, number>()
+  const countFiring = (labels: Labels): void => {
+    counts.firing++
+    const severity = labelValue(labels, 'severity')
+    const isCountedSeparately = severities.has(severity) || severities.size < severitiesMax
+    const countedAs = isCountedSeparately ? severity : noSeverity
+    severities.set(countedAs, (severities.get(countedAs) ?? 0) + 1)
+  }
+
   for (const group of groups) {
     for (const rule of group.rules) {
       if (rule.kind !== 'alerting') continue
       for (const { state, labels } of rule.alerts) {
-        if (state === 'inactive') continue
-        counts[state]++
-        if (state === 'pending') continue
-
-        const severity = labelValue(labels, 'severity')
-        const isCountedSeparately = severities.has(severity) || severities.size < severitiesMax
-        const countedAs = isCountedSeparately ? severity : noSeverity
-        severities.set(countedAs, (severities.get(countedAs) ?? 0) + 1)
+        if (state === 'pending') counts.pending++
+        else if (state === 'firing') countFiring(labels)
       }
     }
   }
+  for (const labels of posted) countFiring(labels)
   return { ...counts, severities: Object.fromEntries(severities) }
-}
-
-/**
- * Counts the sites whose blackbox probe fails. Their targets are up, because the exporter itself responds. Reads the
- * series without PromQL, so that open pages do not fill the query log.
- */
-async function countSitesDown({ series, queries }: ApiBackend, endMs: number, signal: Cancellation): Promise<number> {
-  const matchers = [[equals(metricNameLabel, 'probe_success')]]
-  const query = { matchers, startMs: endMs - queries.lookbackMs, endMs, limit: noLimit }
-  const { values } = await series.latest(query, signal)
-  return values.filter((value) => value === 0).length
 }
 
 /** Samples count as recent for this long. */

@@ -112,6 +112,8 @@ export interface ApiBackend {
    * Null if there is no embedded Alertmanager, or if it has a web configuration of its own, and so other users.
    */
   readonly alertmanager: ((key: string) => Handler | null) | null
+  /** The labels of the firing alerts of that Alertmanager which come from no rule of this server or hive. */
+  readonly postedAlerts: () => readonly Labels[]
   /** The routes of the trial's report, if this server runs as a trial beside a Prometheus (`promhive try`). */
   readonly trialRoutes?: readonly Route[]
 }

@@ -178,6 +178,7 @@ export const sharedSchemas: Readonly<Record<string, Schema>> = {
     ...health,
     'pausedUntil?': dateTime,
     'ownerReason?': text,
+    'probe?': oneOfTexts('failed', 'notRun'),
   }),
   TargetsOverview: record({
     counts: record({ up: integer, down: integer, unknown: integer }),

@@ -35,6 +35,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     series,
     targets,
     rules,
+    postedAlerts: () => backend.postedAlerts().filter((labels) => scope.includes(labels)),
     backtests: scopedBacktests(backend.backtests, scope),
     // `over` gives the dashboards that the scope may see, and generates the built-in ones from its own data
     dashboards: backend.dashboards.over(

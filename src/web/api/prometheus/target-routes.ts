@@ -16,7 +16,7 @@ import {
   type TargetMetadataData,
   type TargetsData,
 } from '../../../../protocols/http/prometheus-responses.ts'
-import { PromhiveError } from '../../../core/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 import {
   compareText,
@@ -33,10 +33,11 @@ import { badRequest, Form } from '../edge/form.ts'
 import { globalUrl } from '../edge/global-url.ts'
 import type { Route } from '../edge/routes.ts'
 import { type ApiRoute, json, parameter } from './openapi-operation.ts'
-import { integer, listOf, mapOf, oneOfTexts, ref, text } from './openapi-schemas.ts'
+import { flag, integer, listOf, mapOf, oneOfTexts, ref, text } from './openapi-schemas.ts'
 import { parseInteger, invalidParameter } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
+import { probeProblems, type ProbeSource } from './targets/probe-health.ts'
 import { targetsOverview, type TargetSource } from './targets/target-overview.ts'
 import { timeText } from './time-text.ts'
 
@@ -70,7 +71,7 @@ export interface TargetsBackend extends TargetSource {
   pause(address: TargetAddress, forMs: number): Promise<readonly ActiveTarget[]>
 }
 
-type Edge = EdgeOf<Readonly<{ language: QueryLanguage; targets: TargetsBackend }>>
+type Edge = EdgeOf<ProbeSource & Readonly<{ language: QueryLanguage; targets: TargetsBackend }>>
 
 export function targetRoutes(edge: Edge): ApiRoute[] {
   return [metadataRoute(edge), ...poolRoutes(edge), ...targetListRoutes(edge), ...targetDetailRoutes(edge)]
@@ -155,7 +156,8 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
   ]
 }
 
-function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
+function targetListRoutes({ backend, options, clock }: Edge): ApiRoute[] {
+  const { targets } = backend
   return [
     {
       methods: ['GET'],
@@ -211,13 +213,26 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
             example: ['down'],
           }),
           parameter('search', 'Only those that have these words in labels, address or error.', text, { example: 'db' }),
+          parameter('probes', 'A check or probe that fails is down, and one that cannot run is unknown.', flag, {
+            example: true,
+          }),
         ],
         response: json('TargetsOverviewOutputBody', ref('TargetsOverview')),
       },
-      handler: async ({ form }) => {
+      handler: async ({ form, cancellation }) => {
         const warnings = new Set<string>()
         const selection = { pool: form.first('scrapePool'), health: form.all('health'), search: form.first('search') }
-        return success(await targetsOverview(targets, selection, warnings), [...warnings])
+        const warnOfProbes = (thrown: unknown): null => {
+          warnings.add(`partial response: failed probes count as up, because they cannot be read: ${messageOf(thrown)}`)
+          return null
+        }
+        // An agent has no samples to read
+        const readsProbes = form.first('probes') === 'true' && !options.agent
+        const probes = readsProbes
+          ? await probeProblems(backend, clock.nowMs(), cancellation).catch(warnOfProbes)
+          : null
+        const overview = await targetsOverview(targets, { ...selection, ...(probes && { probes }) }, warnings)
+        return success(overview, [...warnings])
       },
     },
     {

@@ -11,6 +11,7 @@ import type {
 import { hashBytes } from '../../../core/model/label-bytes.ts'
 import { labelsKey, labelValue, onlyLabels, type Labels } from '../../../core/model/labels.ts'
 import { Scope } from '../../../core/model/scope.ts'
+import { withProbeHealth } from './targets/probe-health.ts'
 
 /** Identifies a target. The key is the same on all nodes that scrape it. */
 export function targetKey({ scrapePool, scrapeUrl, labels }: ActiveTarget): string {
@@ -27,7 +28,9 @@ export function selectTargets(
 ): ActiveTarget[] {
   const passes = compileFilter(filter)
   const hasSelectedHealth = (target: ActiveTarget): boolean => health.length === 0 || health.includes(target.health)
-  const selected = targets.filter((target) => hasSelectedHealth(target) && passes(target))
+  const selected = withProbeHealth(targets, filter.probes).filter(
+    (target) => hasSelectedHealth(target) && passes(target),
+  )
   if (limits === undefined) return selected
 
   const byPool = Map.groupBy(selected, ({ scrapePool }) => scrapePool)
@@ -51,9 +54,10 @@ export function countTargets(
   const hashes = new Set(movingHashes)
   const counts = new Map<string, TargetCount>()
   const movingCounts: TargetCount[] = []
-  for (const target of targets.filter(compileFilter(filter))) {
-    const { scrapePool, health, lastError, lastScrapeMs } = target
-    const category = { scrapePool, health, reason: health === 'down' ? withoutAddresses(lastError) : '' }
+  for (const target of withProbeHealth(targets, filter.probes).filter(compileFilter(filter))) {
+    const { scrapePool, health, probe, lastError, lastScrapeMs } = target
+    const hasFailedScrape = health === 'down' && probe === undefined
+    const category = { scrapePool, health, reason: hasFailedScrape ? withoutAddresses(lastError) : '' }
     const key = labelsKey([scrapePool, health, category.reason])
     let isMoving = target.isMoving === true
     if (!isMoving && hashes.size > 0) isMoving = hashes.has(shortHash(targetKey(target)))

@@ -2,8 +2,8 @@
 // The history lists decisions, the newest first. Each says what happened to a group's notification, such as `sent` or
 // `failed`.
 import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { IntegrationDeliveriesResponse as Integration } from '../../../../protocols/http/deliveries.ts'
 import type { SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
-import type { Parameters } from '../server/api.ts'
 import { equalMatchers, selectorText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'
 
@@ -71,8 +71,11 @@ export function regrouped(groups: readonly SentGroup[], names: readonly string[]
   }))
 }
 
-/** Parameters that restrict the history to delivery attempts, as `deadReceivers` and `lostMessages` expect. */
-export const deliveries: Parameters = { decision: ['sent', 'failed'] }
+/** Leaves out the receivers without integrations, which only end the routing, unless the alert has no others. */
+export function withNotifyingReceivers(alert: SentAlert, notifies: (receiver: string) => boolean): SentAlert {
+  const receivers = alert.receivers.filter(({ name }) => notifies(name))
+  return receivers.length === 0 ? alert : { ...alert, receivers }
+}
 
 /**
  * A receiver that cannot be reached. `since` is the time of its first failure after its last successful notification.
@@ -87,21 +90,34 @@ export type DeadReceiver = Readonly<{
   isMore: boolean
 }>
 
-/** Receivers whose newest notifications failed for several groups, or repeatedly for one group. */
-export function deadReceivers(history: HistoryResponse | undefined): readonly DeadReceiver[] {
+/**
+ * Receivers whose newest notifications failed for several groups, or repeatedly for one group.
+ * @param history has only the decisions `sent` and `failed`.
+ * @param integrations say which failures still last. A test, new settings or another node may have ended one.
+ */
+export function deadReceivers(
+  history: HistoryResponse | undefined,
+  integrations: readonly Integration[],
+): readonly DeadReceiver[] {
+  const failuresByReceiver = new Map(
+    integrations.flatMap(({ receiver, integration, failure }) =>
+      failure ? [[`${receiver}/${integration}`, failure]] : [],
+    ),
+  )
   const byReceiver = Map.groupBy(history?.decisions ?? [], ({ receiver }) => receiver ?? '')
   return Array.from(byReceiver, ([receiver, decisions]) => {
-    // The newest decisions come first
-    const lastSuccessIndex = decisions.findIndex(({ decision }) => decision === 'sent')
-    const failed = lastSuccessIndex < 0 ? decisions : decisions.slice(0, lastSuccessIndex)
+    const since = failuresByReceiver.get(receiver)?.since
+    if (since === undefined) return null
+
+    const failed = decisions.filter(
+      ({ decision, at, lastAt = at }) => decision === 'failed' && Date.parse(lastAt) >= Date.parse(since),
+    )
     // One decision may stand for several equal ones: `times` counts them
     const attempts = failed.reduce((sum, { times = 1 }) => sum + times, 0)
     if (attempts < 2) return null
 
+    // The newest decisions come first
     const newest = failed[0]!
-    let since = newest.at
-    for (const { at } of failed) if (Date.parse(at) < Date.parse(since)) since = at
-
     const fingerprints = new Set(failed.flatMap(({ alerts }) => alerts.map(({ fingerprint }) => fingerprint)))
     const isMore = (history?.decisionsLeftOut ?? 0) > 0
     return { receiver, why: newest.why ?? '', since, alerts: fingerprints.size, isMore }
@@ -112,8 +128,11 @@ export function deadReceivers(history: HistoryResponse | undefined): readonly De
  * By the fingerprint of an alert: its last notification, if that failed. Receivers that cannot be reached are left out,
  * because they are reported once for all alerts.
  */
-export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<string, DecisionResponse> {
-  const deadNames = new Set(deadReceivers(history).map(({ receiver }) => receiver))
+export function lostMessages(
+  history: HistoryResponse | undefined,
+  dead: readonly DeadReceiver[],
+): ReadonlyMap<string, DecisionResponse> {
+  const deadNames = new Set(dead.map(({ receiver }) => receiver))
   const seen = new Set<string>()
   const lost = new Map<string, DecisionResponse>()
   for (const entry of history?.decisions ?? []) {

@@ -5,7 +5,8 @@ import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../prot
 import { acknowledgementOfAlert, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanager.ts'
+import { alertsOf, withNotifyingReceivers, type SentAlert, type SentGroup } from './alerts-of-alertmanager.ts'
+import { embeddedPath, useNotifyingReceivers } from './use-deliveries.ts'
 
 /**
  * In the result, `hasAlerts` says whether the alerts have been loaded, even if there are none. `sources` are the states
@@ -25,13 +26,16 @@ export function useKnown(useRequest = useApi, isWanted = true) {
     isEnabled,
   })
   const pending = useRequest<readonly SilencedPendingAlert[]>(pendingSilencesPath, { everyMs: 10_000, isEnabled })
+  const alerts = useMemo(() => alertsOf(groups.answer?.data ?? []), [groups.answer])
+  const hasSeveralReceivers = alerts.some(({ receivers }) => receivers.length > 1)
+  const notifies = useNotifyingReceivers(embeddedPath, hasSeveralReceivers)
   const known = useMemo(
     (): Known => ({
       silences: silences.answer?.data ?? [],
-      alerts: alertsOf(groups.answer?.data ?? []),
+      alerts: alerts.map((alert) => withNotifyingReceivers(alert, notifies)),
       silencedPending: pending.answer?.data ?? [],
     }),
-    [groups.answer, silences.answer, pending.answer],
+    [alerts, notifies, silences.answer, pending.answer],
   )
 
   // Reloads the silences as soon as alerts refer to other ones. Silences are polled less often than alerts, and only

@@ -1,15 +1,14 @@
 // /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links
 // to its page.
 //
-// The alerts come from the rules. `alertmanagerState` has the alerts and silences of the embedded Alertmanager, and
-// `history` its notifications.
+// The alerts come from the rules, or were posted to the embedded Alertmanager. `alertmanagerState` has its alerts and
+// silences.
 import { BellPlus, CircleCheck, CircleDashed, SearchX } from 'lucide'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
 import { useChoices, useParameter } from '../navigation/address.ts'
-import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
-import { deliveries, lostMessages, notificationTimes } from '../alerts/alerts-of-alertmanager.ts'
 import { isInformational } from '../alerts/severity.ts'
+import { embeddedPath, useDeliveries } from '../alerts/use-deliveries.ts'
 import { useKnown } from '../alerts/use-known.ts'
 import { isTenant } from '../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
@@ -38,26 +37,19 @@ export default function AlertsPage() {
   const { answer } = loaded
   const hasAlertmanager = showsAlertmanager(useFlags())
   const { known: alertmanagerState, isAcknowledged, reload } = useKnown()
-  const history = useApi<HistoryResponse>('alertmanager/api/promhive/history', {
-    parameters: deliveries,
-    everyMs: 10_000,
-    isEnabled: hasAlertmanager,
-  }).answer
+  const { dead, lost, notifiedMs } = useDeliveries(embeddedPath, hasAlertmanager)
 
   const [chosenStates, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
   const team = useTeam()
   const [groupBy, setGroupBy] = useParameter('by', byName)
 
-  // By the fingerprint of an alert: its last notification if that failed, and the time of its last delivered one
-  const failedNotifications = useMemo(() => lostMessages(history?.data), [history])
-  const notifiedMs = useMemo(() => notificationTimes(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const incidents = useActiveIncidents()
   // A row for each alert. `sent` is the same alert in the Alertmanager, and the recorded incidents give exact times
   const allRows = useMemo(
-    () => rowsOf(rules, alertmanagerState.alerts, incidents, isAcknowledged, alertmanagerState.silencedPending),
-    [answer, alertmanagerState, incidents],
+    () => rowsOf(rules, alertmanagerState.alerts, incidents.answer ?? [], isAcknowledged, alertmanagerState.silencedPending),
+    [answer, alertmanagerState, incidents.answer],
   )
 
   const teamRows = allRows.filter(({ alert }) => isOfTeam(alert.labels, team))
@@ -108,9 +100,9 @@ export default function AlertsPage() {
           waits={answer === null}
         />
       </div>
-      <DeadReceivers history={history?.data} />
+      <DeadReceivers receivers={dead} />
       {team !== null && <FiringWithoutTeam rows={allRows} />}
-      {isReliable(loaded) && allRows.length === 0 && <NoAlerts rules={rules} />}
+      {isReliable(loaded) && isReliable(incidents) && allRows.length === 0 && <NoAlerts rules={rules} />}
       {allRows.length > 0 && shownRows.length === 0 && (
         <Empty icon={SearchX} title="No alerts match the filter">
           {allRows.length === 1 ? 'One alert is' : `${countText(allRows.length)} alerts are`} active.{' '}
@@ -126,7 +118,7 @@ export default function AlertsPage() {
           )}
           <AlertLines
             rows={groupRows}
-            {...{ lost: failedNotifications, notifiedMs, known: alertmanagerState, reload }}
+            {...{ lost, notifiedMs, known: alertmanagerState, reload }}
             isGrouped={groupBy !== byNothing}
           />
         </section>

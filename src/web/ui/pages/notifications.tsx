@@ -4,13 +4,10 @@
 // An alert's fate is `active`, or the reason why it is suppressed: `silenced`, `inhibited` or `muted`.
 import { BellOff, CircleCheck, X } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import {
-  deliveries,
   fateOf,
   fates,
-  lostMessages,
   regrouped,
   type Fate,
   type SentAlert,
@@ -18,6 +15,7 @@ import {
 } from '../alerts/alerts-of-alertmanager.ts'
 import { matcherText, readMatchers } from '../alerts/matchers.ts'
 import { rankOf } from '../alerts/severity.ts'
+import { useDeliveries } from '../alerts/use-deliveries.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Filter, Segments } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
@@ -108,12 +106,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
     return flushesByKey.get(keyOf(group.receiver.name, group.labels))?.findLast(ownsAlerts)
   }
 
-  const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), {
-    parameters: deliveries,
-    everyMs: 10_000,
-  }).answer?.data
-  // By the fingerprint of an alert: its last notification, if that failed
-  const failedNotifications = useMemo(() => lostMessages(history), [history])
+  const { attempts, dead, lost } = useDeliveries(alertmanagerPath)
 
   // `customGrouping` and `group` come only from links in the format of Alertmanager's own UI
   const [customGrouping, setCustomGrouping] = useParameter('customGrouping')
@@ -178,7 +171,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
           </Button>
         )}
       </div>
-      <DeadReceivers history={history} />
+      <DeadReceivers receivers={dead} />
       {state === 'current' &&
         shownGroups.length === 0 &&
         (alerts.length === 0 ? (
@@ -195,8 +188,8 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
           group={group}
           alerts={shownAlerts}
           flush={flushOf(group)}
-          lost={failedNotifications}
-          deliveries={history?.decisions ?? []}
+          lost={lost}
+          deliveries={attempts}
           known={known}
           reload={reloadAll}
           isOpenFirst={shownGroups.length <= openGroupsMax}

@@ -1,14 +1,10 @@
 // /targets: the health of all targets, errors grouped by reason, then all pools with their targets.
 // The server filters and counts targets, because there may be a hundred thousand.
 //
-// A site is a check or a blackbox probe. It is dead if it fails or cannot run.
+// A site is a check or a blackbox probe. Its target is down if it fails, and unknown if it cannot run.
 import { Crosshair, Plus, SearchX } from 'lucide'
 import { useState } from 'preact/hooks'
-import {
-  addedTargetsPath,
-  type AddedTarget,
-  type AddedTargets,
-} from '../../../../protocols/http/targets/added-targets.ts'
+import { addedTargetsPath, type AddedTargets } from '../../../../protocols/http/targets/added-targets.ts'
 import type { SeriesData, TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Filter } from '../design/choices.tsx'
@@ -31,7 +27,7 @@ import { Sites, useSites } from './overview/sites.tsx'
 import { AddedTargetList } from './targets/added-targets.tsx'
 import { ChosenPool } from './targets/chosen-pool.tsx'
 import { healthShares, PoolCard, sizeOf } from './targets/pool-card.tsx'
-import type { TargetDialogProps } from './targets/target-dialog.tsx'
+import type { Editing, TargetDialogProps } from './targets/target-dialog.tsx'
 import styles from './targets/targets.module.css'
 
 const poolsShownAtFirst = 50
@@ -48,17 +44,16 @@ export default function TargetsPage() {
   // An agent runs no queries. False also until the flags have arrived
   const canQuery = flags?.['agent'] === 'false'
 
-  // Sites are loaded separately: the target of a dead site is still up, because its probe has a result
+  // These have the causes of failures, and include the sites that agents probe
   const sites = useSites(canQuery)
-  const deadSites = sites.all.filter(({ state }) => state === 'down' || state === 'not checked')
+  const downSites = sites.all.filter(({ state }) => state === 'down')
 
   const isEditable = editsTargets(flags)
   const added = useApiState<AddedTargets>(addedTargetsPath, { everyMs: 30_000, isEnabled: isEditable })
-  /** What the dialog is open for. `old` is null for a new target. */
-  const [editing, setEditing] = useState<Readonly<{ old: AddedTarget | null }> | null>(null)
+  const [editing, setEditing] = useState<Editing | null>(null)
 
   const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', {
-    parameters: { scrapePool: pool, health, search },
+    parameters: { scrapePool: pool, health, search, probes: 'true' },
     everyMs: 10_000,
   })
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
@@ -66,8 +61,10 @@ export default function TargetsPage() {
 
   const hasPoolOrSearch = pool !== '' || search !== ''
   const isFiltered = hasPoolOrSearch || health.length > 0
-  const includesDown = health.length === 0 || health.includes('down')
-  const listedSites = includesDown && !hasPoolOrSearch ? deadSites : []
+  const isChosen = (value: string): boolean => !hasPoolOrSearch && (health.length === 0 || health.includes(value))
+  const listedSites = sites.all.filter(
+    ({ state }) => (state === 'down' && isChosen('down')) || (state === 'not checked' && isChosen('unknown')),
+  )
   const listsAdded = isEditable && pool === '' && health.length === 0
   const addedNames = new Set(listsAdded ? added.answer?.data.targets.map(({ instance }) => instance) : [])
   const otherSites = listedSites.filter(({ name, distinction }) => !addedNames.has(name) || distinction !== '')
@@ -97,14 +94,22 @@ export default function TargetsPage() {
           </Button>
         )}
       </PageHeader>
-      {editing !== null && <LaterDialog old={editing.old} changed={added.again} close={() => setEditing(null)} />}
+      {editing !== null && (
+        <LaterDialog
+          key={editing.old?.id}
+          {...editing}
+          edit={setEditing}
+          changed={added.again}
+          close={() => setEditing(null)}
+        />
+      )}
       <div class="bar">
         <Filter value={search} set={setSearch} what="targets" placeholder="Filter by endpoint, label or error" />
         <Chips
           chips={[
             { value: 'down', name: 'Down', count: counts.down },
             { value: 'up', name: 'Up', count: counts.up },
-            { value: 'unknown', name: 'Not scraped yet', count: counts.unknown },
+            { value: 'unknown', name: 'Unknown', count: counts.unknown },
           ]}
           chosen={health}
           choose={chooseHealth}
@@ -113,11 +118,7 @@ export default function TargetsPage() {
         <ChosenPool name={pool} clear={() => setPool('')} />
       </div>
       {answer !== null && pools.length > 0 && (
-        <Figures
-          of={answer.data}
-          sitesDown={listedSites.filter(({ state }) => state === 'down').length}
-          sites={sites}
-        />
+        <Figures of={answer.data} sitesDown={isChosen('down') ? downSites.length : 0} sites={sites} />
       )}
       {scrapedElsewhere > 0 && (
         <p class="hint">
@@ -155,7 +156,8 @@ export default function TargetsPage() {
         <PoolCard
           key={scrapePool.name}
           pool={scrapePool}
-          deadSites={deadSites}
+          downSites={downSites}
+          hasAllStates={health.length === 0}
           opens={pools.length <= openPoolsMax || (scrapePool.down > 0 && i < openFailingPoolsMax)}
           showAlone={pool === '' ? () => setPool(scrapePool.name) : null}
           ordered={takesOrders(flags) ? again : null}
@@ -187,10 +189,10 @@ function Figures({
   const isComplete = listed.length === sizeOf(counts)
   return (
     <KeyFigures>
-      <KeyFigure name="Targets up" value={countText(counts.up)} suffix={`of ${countText(sizeOf(counts))}`}>
+      <KeyFigure name="Up" value={countText(counts.up)} suffix={`of ${countText(sizeOf(counts))}`}>
         <ShareBar shares={healthShares(counts)} />
       </KeyFigure>
-      <KeyFigure name="Targets down" value={countText(counts.down)}>
+      <KeyFigure name="Down" value={countText(counts.down)}>
         {failingPoolCount > 0 && (
           <State of="bad">in {failingPoolCount === 1 ? '1 pool' : `${countText(failingPoolCount)} pools`}</State>
         )}
@@ -205,7 +207,9 @@ function Figures({
         </KeyFigure>
       )}
       <KeyFigure name="Scrape pools" value={countText(pools.length)}>
-        {failingPoolCount > 0 && `${countText(pools.length - failingPoolCount)} without errors`}
+        {failingPoolCount > 0 &&
+          failingPoolCount < pools.length &&
+          `${countText(pools.length - failingPoolCount)} without errors`}
       </KeyFigure>
       {slowest !== undefined && (
         <KeyFigure

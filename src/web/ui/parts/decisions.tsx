@@ -1,9 +1,9 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { acknowledgementMarkOf } from '../../../../protocols/http/acknowledgements.ts'
-import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
-import { deadReceivers, type Muting, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
+import type { DeadReceiver, Muting, SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { clockText, countText, durationText, sinceText } from '../text.ts'
 import { State } from '../design/state.tsx'
 import { Notice } from '../design/notice.tsx'
@@ -62,8 +62,8 @@ export function Unreached({ decision: { receiver = '', why = '' } }: { decision:
 }
 
 /** Shows one line for each receiver that cannot be reached, instead of one for each notification. */
-export function DeadReceivers({ history }: { history: HistoryResponse | undefined }) {
-  return deadReceivers(history).map(({ receiver, why, since, alerts, isMore }) => (
+export function DeadReceivers({ receivers }: { receivers: readonly DeadReceiver[] }) {
+  return receivers.map(({ receiver, why, since, alerts, isMore }) => (
     <Notice key={receiver} kind="bad" manual={manualTopics.nobodyNotified}>
       <b>{integrationText(receiver)} cannot be reached</b> since {sinceText(since)}: {why}.{' '}
       {alertsAreText(alerts, isMore)} not delivered.

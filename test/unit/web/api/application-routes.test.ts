@@ -95,6 +95,13 @@ it('counts alerts and targets that are down', async () => {
   })
 })
 
+it('counts the alerts that were posted to the Alertmanager', async () => {
+  const posted = await startRig({}, (backend) => (backend.postedAlerts = () => [['severity', 'critical']]))
+  const { data } = await (await fetch(`${posted.url}/api/promhive/alert_counts`)).json()
+  expect(data).toMatchObject({ firing: 2, severities: { '': 1, critical: 1 } })
+  await posted.api.close(0)
+})
+
 it('keeps the other counts if the samples of sites cannot be read', async () => {
   const broken = await startRig(
     {},

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { targetsOverview } from '../../../../src/web/api/prometheus/targets/target-overview.ts'
+import { probeProblems } from '../../../../src/web/api/prometheus/targets/probe-health.ts'
 import { countTargets, metadataOfJobs, selectTargets } from '../../../../src/web/api/prometheus/target-selection.ts'
 
 const target = (scrapePool, i, health, lastError = '') => ({
@@ -45,6 +46,34 @@ it('filters by pool, health and words; counts stay those of all states', async (
   expect(found.counts).toEqual({ up: 0, down: 1, unknown: 0 })
   expect((await overviewOf(targets, { ...all, health: ['down'] })).counts).toEqual({ up: 2, down: 1, unknown: 0 })
   expect(found.pools.map(({ targets: shown }) => shown.length)).toEqual([1])
+})
+
+it('counts, filters and lists targets by the results of their probes', async () => {
+  const targets = [
+    target('checks', 1, 'up'),
+    target('checks', 2, 'up', 'status 503'),
+    target('checks', 3, 'up', 'ping is not installed'),
+    target('blackbox', 2, 'up'),
+    target('blackbox', 4, 'up'),
+    target('blackbox', 5, 'down', 'timeout'),
+  ]
+  const samples = { probe_success: [1, 0, NaN, 1, 0, 0], promhive_check_error: [0, 0, 1] }
+  const latest = async ({ matchers: [[{ value: name }]] }) => ({
+    labels: targets.map(({ labels }) => ['__name__', name, ...labels]),
+    values: samples[name],
+  })
+  const probes = await probeProblems({ series: { latest }, queries: { lookbackMs: 1 } }, 0, null)
+  const rowsWith = async (health) =>
+    (await overviewOf(targets, { ...all, health: [health], probes })).pools.flatMap((pool) =>
+      pool.targets.map(({ labels, probe = 'scrape' }) => `${labels.job} ${labels.instance} ${probe}`),
+    )
+
+  const { counts, reasons } = await overviewOf(targets, { ...all, probes })
+  expect(counts).toEqual({ up: 2, down: 3, unknown: 1 })
+  expect(reasons.map(({ reason }) => reason)).toEqual(['timeout'])
+  expect(await rowsWith('up')).toEqual(['blackbox host-2 scrape', 'checks host-1 scrape'])
+  expect(await rowsWith('down')).toEqual(['blackbox host-4 failed', 'blackbox host-5 scrape', 'checks host-2 failed'])
+  expect(await rowsWith('unknown')).toEqual(['checks host-3 notRun'])
 })
 
 it('answers for 100,000 targets with a thousand of them', async () => {

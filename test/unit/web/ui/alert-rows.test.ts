@@ -164,3 +164,13 @@ it('takes the time of an alert from its incident', () => {
   const found = rowsOf(rules, [], [incident('A', 'firing', 7_000), incident('B', 'pending', null)])
   expect(found.map(({ sinceMs }) => sinceMs)).toEqual([7_000, 1_000])
 })
+
+it('has a row for a posted alert, but no second one for the alert of a rule', () => {
+  const status = { silencedBy: [], inhibitedBy: [], mutedBy: [] }
+  const posted = { alertname: 'Posted', severity: 'critical' }
+  const sent = [posted, { alertname: 'Both' }, { alertname: 'Relabelled' }].map((labels) => ({ labels, status }))
+  const incidents = [posted, { alertname: 'Both' }].map((labels) => ({ source: 'posted', labels, startMs: 1_000 }))
+  const found = rowsOf([rule(alert({ alertname: 'Both' }), alert({ alertname: 'Own' }))], sent, incidents)
+  expect(found[0]).toMatchObject({ alert: { labels: posted, state: 'firing' }, expr: null, sent: sent[0] })
+  expect(found.map((row) => row.alert.labels.alertname).sort()).toEqual(['Both', 'Own', 'Posted'])
+})

@@ -21,16 +21,19 @@ it('a message is lost until a later one arrives at the same place', () => {
     group: '{}',
     alerts: names.map((fingerprint) => ({ fingerprint })),
   })
-  const lost = lostMessages({
-    decisions: [one('failed', 'chat', 'a'), one('sent', 'pager', 'a', 'b'), one('failed', 'pager', 'b')],
-  })
+  const lost = lostMessages(
+    {
+      decisions: [one('failed', 'chat', 'a'), one('sent', 'pager', 'a', 'b'), one('failed', 'pager', 'b')],
+    },
+    [],
+  )
   expect([...lost].map(([name, { receiver }]) => [name, receiver])).toEqual([['a', 'chat']])
 })
 
 it('a receiver that fails again and again is dead since its first failure, until it takes a message', () => {
   const one = (decision, receiver, minute, fingerprint, times = 1) => ({
     decision,
-    receiver,
+    receiver: `team/${receiver}`,
     group: fingerprint,
     at: `2026-01-02T03:0${minute}:00Z`,
     why: 'refused',
@@ -46,10 +49,20 @@ it('a receiver that fails again and again is dead since its first failure, until
     one('failed', 'pager', 1, 'b', 9),
     one('failed', 'mail', 1, 'b'),
   ]
-  expect(deadReceivers({ decisions })).toEqual([
-    { receiver: 'chat', why: 'refused', since: '2026-01-02T03:03:00Z', alerts: 2, isMore: false },
+  const failing = (integration, minute) => ({
+    receiver: 'team',
+    integration,
+    failure: { since: `2026-01-02T03:0${minute}:00Z` },
+  })
+  const dead = deadReceivers({ decisions }, [failing('chat', 3), failing('mail', 1)])
+  expect(dead).toEqual([
+    { receiver: 'team/chat', why: 'refused', since: '2026-01-02T03:03:00Z', alerts: 2, isMore: false },
   ])
-  expect([...lostMessages({ decisions }).values()].map(({ receiver }) => receiver)).not.toContain('chat')
+  expect([...lostMessages({ decisions }, dead).values()].map(({ receiver }) => receiver)).not.toContain('team/chat')
+
+  // A test is not in the history. It ends the failure, and the attempts before it no longer count
+  expect(deadReceivers({ decisions }, [{ ...failing('chat', 3), failure: null }])).toEqual([])
+  expect(deadReceivers({ decisions }, [failing('chat', 5)])).toEqual([])
 })
 
 it('does not mistake an alert for one with an additional label', () => {

@@ -30,7 +30,7 @@ export async function targetsOverview(
     // The totals cover all targets. The selection by health applies only to the reasons and pools
     counts[health] += count
     if (selectedHealths.length > 0 && !selectedHealths.includes(health)) continue
-    if (health === 'down') countByReason.set(reason, (countByReason.get(reason) ?? 0) + count)
+    if (reason !== '') countByReason.set(reason, (countByReason.get(reason) ?? 0) + count)
     if (!byPool.has(scrapePool)) byPool.set(scrapePool, { up: 0, down: 0, unknown: 0 })
     byPool.get(scrapePool)![health] += count
   }
@@ -67,6 +67,7 @@ const targetData = ({
   health,
   pausedUntilMs,
   ownerReason,
+  probe,
 }: ActiveTarget) => ({
   scrapeUrl,
   labels: labelsToObject(labels),
@@ -74,6 +75,7 @@ const targetData = ({
   lastScrape: timeText(lastScrapeMs),
   lastScrapeDuration: lastScrapeDurationMs / 1000,
   health,
+  ...(probe !== undefined && { probe }),
   // In a hive: which node scrapes the target and why, if that is unusual
   ...(ownerReason !== undefined && { ownerReason }),
   ...(pausedUntilMs !== undefined && { pausedUntil: timeText(pausedUntilMs) }),

@@ -1,7 +1,7 @@
 // The entries of the list on /alerts. Each is one alert, or a group of alerts of the same name that a click expands.
 //
-// A row is one alert of a rule. Its `sent` is the same alert in the Alertmanager, and its `fate` is why notifications
-// are suppressed, or `active` if they are not.
+// A row is one alert. Its `sent` is the same alert in the Alertmanager, and its `fate` is why notifications are
+// suppressed, or `active` if they are not.
 import { ChevronDown, ChevronRight } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../../protocols/http/decision-responses.ts'
@@ -115,7 +115,7 @@ function OneAlert({ row, common, ...shared }: SharedProps & Readonly<{ row: Row;
   // `quotesValue`: the summary already contains the value
   const { alert, expr, sent, fate, sinceMs, quotesValue } = row
   const { labels, annotations } = alert
-  const unit = useUnit([expr])
+  const unit = useUnit(expr === null ? [] : [expr])
   const maySilence = setsSilences(useFlags())
   return (
     <AlertRow
@@ -124,7 +124,7 @@ function OneAlert({ row, common, ...shared }: SharedProps & Readonly<{ row: Row;
       summary={summaryOf(annotations)}
       delivery={<Delivery rows={[row]} {...shared} />}
       sinceMs={sinceMs}
-      value={quotesValue ? undefined : valueText(alertValue(alert.value), unit)}
+      value={quotesValue || expr === null ? undefined : valueText(alertValue(alert.value), unit)}
       isNested={common !== undefined}
       actions={
         <>

@@ -20,8 +20,8 @@ import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.
 /** `fate` is `acknowledged`, `silenced`, `inhibited` or `muted` if notifications are suppressed. */
 export type Row = Readonly<{
   alert: AlertData
-  /** The expression of the alert's rule. */
-  expr: string
+  /** The expression of the alert's rule. Null if it was posted to the Alertmanager, and so has no value either. */
+  expr: string | null
   /** The same alert in the Alertmanager, if it has arrived there. */
   sent: SentAlert | undefined
   /** What mutes the alert, or would mute a pending one. */
@@ -43,17 +43,18 @@ export function rowsOf(
 ): readonly Row[] {
   const findPendingMuting = pendingMutingFinder(silencedPending)
   const findSentAlert = finderOf(sent)
-  // An incident is a recorded occurrence of an alert, and has its exact times. Incidents of alerts that other servers
-  // posted are skipped
+  // An incident is a recorded occurrence of an alert, and has its exact times
   const findIncident = finderOf(incidents.filter(({ source }) => source === 'rule'))
+  const fateOfRow = (sentAlert: SentAlert | undefined, muting: Muting | undefined): Row['fate'] => {
+    if (sentAlert !== undefined && isAcknowledged(sentAlert)) return 'acknowledged'
+    return muting === undefined ? 'active' : fateOf(muting)
+  }
 
-  return rules
+  const ruleRows = rules
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
-    .map(({ alert, rule }) => {
+    .map(({ alert, rule }): Row => {
       const sentAlert = findSentAlert(alert.labels)
       const muting = sentAlert ?? findPendingMuting(alert.labels)
-      let fate: Row['fate'] = muting === undefined ? 'active' : fateOf(muting)
-      if (sentAlert !== undefined && isAcknowledged(sentAlert)) fate = 'acknowledged'
 
       // Incidents are loaded separately, so a new alert may not have one yet
       const incident = findIncident(alert.labels)
@@ -67,20 +68,41 @@ export function rowsOf(
         expr: rule.query,
         sent: sentAlert,
         muting,
-        fate,
-        sortKey: sortKeyOf(alert, fate),
+        fate: fateOfRow(sentAlert, muting),
         sinceMs: alert.state === 'firing' ? firedMs : activeMs,
         quotesValue,
       }
     })
-    .sort((a, b) => a.sortKey - b.sortKey || b.sinceMs - a.sinceMs)
+
+  // Only its incident says that an alert was posted. Labels cannot, because relabelling may change those of a rule's
+  const sentByRules = new Set(ruleRows.map((row) => row.sent))
+  const postedRows = incidents
+    .filter(({ source }) => source === 'posted')
+    .flatMap(({ labels, annotations, startMs }): Row[] => {
+      const sentAlert = findSentAlert(labels)
+      if (sentAlert !== undefined && sentByRules.has(sentAlert)) return []
+      const alert = {
+        labels,
+        annotations: sentAlert?.annotations ?? annotations,
+        state: 'firing' as const,
+        activeAt: new Date(startMs).toISOString(),
+        value: '',
+      }
+      const fate = fateOfRow(sentAlert, sentAlert)
+      return [{ alert, expr: null, sent: sentAlert, muting: sentAlert, fate, sinceMs: startMs, quotesValue: false }]
+    })
+
+  return [...ruleRows, ...postedRows]
+    .map((row) => ({ row, sortKey: sortKeyOf(row) }))
+    .sort((a, b) => a.sortKey - b.sortKey || b.row.sinceMs - a.row.sinceMs)
+    .map(({ row }) => row)
 }
 
 /** What `rankOf` gives for severities such as `info`. The worst severity has the rank 0. */
 const harmlessRank = 5
 
 /** The key by which rows are sorted. Each term outweighs all later ones. */
-function sortKeyOf(alert: AlertData, fate: Row['fate']): number {
+function sortKeyOf({ alert, fate }: Row): number {
   const rank = rankOf(alert.labels)
   const suppressed = fate === 'active' ? 0 : 40
   const harmless = rank === harmlessRank ? 20 : 0

@@ -1,6 +1,6 @@
 // Shows the receivers of an alert with given labels, and the matching routes.
 import { ChevronRight, Send } from 'lucide'
-import { readMatchers } from '../../alerts/matchers.ts'
+import { useNotifyingReceivers } from '../../alerts/use-deliveries.ts'
 import { Filter } from '../../design/choices.tsx'
 import { Icon } from '../../design/icon.tsx'
 import { List } from '../../design/list.tsx'
@@ -9,7 +9,9 @@ import { useParameter } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { durationText } from '../../text.ts'
+import { readLabels } from './label-text.ts'
 import styles from './notifications.module.css'
+import { ReceiverName } from './receiver-name.tsx'
 
 type MatchingRoutes = readonly Readonly<{
   receiver: string
@@ -27,12 +29,10 @@ const example = 'alertname="DiskFull", severity="page"'
 
 export function RoutingTest() {
   const [text, setText] = useParameter('labels')
-  const labelMatchers = readMatchers(text)
-  // The text is parsed as matchers, and is a set of labels if all of them use `=`
-  const isLabelSet = labelMatchers !== null && labelMatchers.every(({ isEqual, isRegex }) => isEqual && !isRegex)
-  const labels = JSON.stringify(
-    Object.fromEntries((isLabelSet ? labelMatchers : []).map(({ name, value }) => [name, value])),
-  )
+  const labelSet = readLabels(text)
+  const isLabelSet = labelSet !== null
+  const labels = JSON.stringify(labelSet ?? {})
+  const notifies = useNotifyingReceivers(alertmanagerPath)
   const { answer } = useApi<MatchingRoutes>(alertmanagerPath('api/promhive/receivers'), { parameters: { labels } })
   return (
     <>
@@ -51,9 +51,7 @@ export function RoutingTest() {
                   i === 0 ? <span class="quiet">Every alert</span> : <code>{matchers}</code>,
                   <Icon of={ChevronRight} class="quiet" />,
                 ])}
-                <b>
-                  <Icon of={Send} /> {route.receiver}
-                </b>
+                <ReceiverName name={route.receiver} icon={Send} notifies={notifies(route.receiver)} />
               </div>
               <Figures
                 of={[

@@ -27,6 +27,7 @@ import { editsRoutes, setsSilences, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { sinceText } from '../../text.ts'
+import { readLabelLines } from './label-text.ts'
 import styles from './notifications.module.css'
 
 export function Receivers() {
@@ -54,6 +55,8 @@ export function Receivers() {
   )
 }
 
+const labelsExample = 'severity="critical", team="shop"'
+
 type Outcome = Readonly<{ kind: 'good' | 'bad' | 'waiting'; text: string }>
 
 function Receiver({ integrations, onTested }: Readonly<{ integrations: Integration[]; onTested: () => void }>) {
@@ -69,10 +72,14 @@ function Receiver({ integrations, onTested }: Readonly<{ integrations: Integrati
   const [labelsText, setLabelsText] = useState('')
 
   const sendTest = (): void => {
+    const labels = readLabelLines(labelsText)
+    if (labels === null) return setOutcome({ kind: 'bad', text: `Write the labels as ${labelsExample}.` })
+
     const path = alertmanagerPath(owner === undefined ? receiverTestPath : savedReceiverTestPath)
     setOutcome({ kind: 'waiting', text: 'Sending…' })
     const body = null
-    const parameters = new URLSearchParams([['receiver', receiver], ...labelParameters(labelsText)])
+    const labelParameters = Object.entries(labels).map(([name, value]) => ['label', `${name}=${value}`])
+    const parameters = new URLSearchParams([['receiver', receiver], ...labelParameters])
     exchange('POST', `${path}?${parameters.toString()}`, body, tenantHeader(tenant))
       .then((text) => setOutcome(outcomeOf(JSON.parse(text) as ReceiverTestResponse)))
       .catch((thrown: unknown) => setOutcome({ kind: 'bad', text: messageOf(thrown) }))
@@ -100,7 +107,7 @@ function Receiver({ integrations, onTested }: Readonly<{ integrations: Integrati
           <textarea
             aria-label={`Labels of the test of ${receiver}`}
             rows={3}
-            placeholder="One NAME=VALUE in each line, if templates need them"
+            placeholder={`If templates need them, such as ${labelsExample}`}
             value={labelsText}
             onInput={(event) => setLabelsText(event.currentTarget.value)}
           />
@@ -109,11 +116,6 @@ function Receiver({ integrations, onTested }: Readonly<{ integrations: Integrati
       <div role="status">{outcome !== null && <State of={outcome.kind}>{outcome.text}</State>}</div>
     </li>
   )
-}
-
-function labelParameters(text: string): string[][] {
-  const lines = text.split('\n').map((line) => line.trim())
-  return lines.filter((line) => line !== '').map((line) => ['label', line])
 }
 
 function outcomeOf({ results }: ReceiverTestResponse): Outcome {

@@ -1,13 +1,14 @@
 // The routes of the Alertmanager's configuration file, as a tree.
 import { ArrowRight } from 'lucide'
 import { matcherText } from '../../alerts/matchers.ts'
+import { useNotifyingReceivers } from '../../alerts/use-deliveries.ts'
 import { classes } from '../../design/classes.ts'
-import { Icon } from '../../design/icon.tsx'
 import { isTenant } from '../../server/caller.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import type { LabelSet } from '../../text.ts'
 import styles from './notifications.module.css'
+import { ReceiverName } from './receiver-name.tsx'
 
 const settings = [
   'group_by',
@@ -36,6 +37,7 @@ type Route = Readonly<
 export function RoutingTree() {
   const path = alertmanagerPath('api/promhive/routes')
   const root = useApi<Readonly<{ route?: Route }>>(path, { everyMs: 60_000, isEnabled: !isTenant }).answer?.data.route
+  const notifies = useNotifyingReceivers(alertmanagerPath, !isTenant)
   if (root === undefined) return null
   return (
     <section class={classes('box', styles.tree)} aria-label="Routing tree">
@@ -43,13 +45,19 @@ export function RoutingTree() {
       <p class="hint small">
         From the configuration file. An alert takes the first branch that matches, or else stays at the parent.
       </p>
-      <Branches routes={[root]} inherited="" />
+      <Branches routes={[root]} inherited="" notifies={notifies} />
     </section>
   )
 }
 
-/** @param inherited the receiver of the parent route; '' at the root. */
-const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; inherited: string }>) => (
+type BranchesProps = Readonly<{
+  routes: readonly Route[]
+  /** The receiver of the parent route; '' at the root. */
+  inherited: string
+  notifies: (receiver: string) => boolean
+}>
+
+const Branches = ({ routes, inherited, notifies }: BranchesProps) => (
   <ul>
     {routes.map((route, i) => {
       const matchers = matchersOf(route)
@@ -58,12 +66,10 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
         <li key={i}>
           <div class={styles.node}>
             {matchers.length === 0 ? <span>All alerts</span> : matchers.map((text) => <code key={text}>{text}</code>)}
-            <b>
-              <Icon of={ArrowRight} class="quiet" /> {receiver}
-            </b>
+            <ReceiverName name={receiver} icon={ArrowRight} notifies={notifies(receiver)} />
             <span class="quiet small">{settingTexts(route).join(' · ')}</span>
           </div>
-          {route.routes !== undefined && <Branches routes={route.routes} inherited={receiver} />}
+          {route.routes !== undefined && <Branches routes={route.routes} inherited={receiver} notifies={notifies} />}
         </li>
       )
     })}

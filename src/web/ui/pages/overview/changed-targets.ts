@@ -9,16 +9,23 @@ import {
 import { isTenant } from '../../server/caller.ts'
 import { isReliable, useApiState, type LoadedApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'
+import type { MachineSample } from './machine-rows.ts'
 
-type Rows<Row> = Readonly<{ loaded: LoadedApi<unknown>; all: readonly Row[] }>
+type Rows<Row> = Readonly<{ loaded: LoadedApi<unknown>; all: readonly Row[]; renames: readonly TargetRename[] }>
 
 const noChanges: ChangedTargets = { removed: [], renames: [] }
 
-/** Leaves out the rows of removed and renamed targets. After a restart, these may still show their last state. */
+/**
+ * Leaves out the rows of removed and renamed targets. After a restart, these may still show their last state.
+ * @param rowsOf is called again only if it or the samples change.
+ */
 export function useWithoutLeftovers<Row extends Readonly<{ labels: LabelSet }>>(
-  { loaded, all }: Rows<Row>,
+  loaded: LoadedApi<Readonly<{ result: readonly MachineSample[] }>>,
+  rowsOf: (samples: readonly MachineSample[]) => readonly Row[],
   hasNoData: (row: Row) => boolean,
-): Rows<Row> & Readonly<{ renames: readonly TargetRename[] }> {
+): Rows<Row> {
+  const samples = loaded.answer?.data.result ?? []
+  const all = useMemo(() => rowsOf(samples), [loaded.answer, rowsOf])
   const changes = useApiState<ChangedTargets>(changedTargetsPath, {
     everyMs: 15_000,
     // Added targets belong to no tenant
@@ -35,7 +42,10 @@ export function useWithoutLeftovers<Row extends Readonly<{ labels: LabelSet }>>(
   const isPending = changes.isWanted && changes.state === 'loading'
   const remaining = useMemo(() => {
     const isLeftover = leftoverTest(data)
-    return all.filter((row) => !isLeftover(row.labels) && !(isPending && hasNoData(row)))
+    // The rows are made anew, because a leftover would count as a namesake of its successor, and get its alerts
+    const hasLeftovers = all.some(({ labels }) => isLeftover(labels))
+    const rows = hasLeftovers ? rowsOf(samples.filter(({ metric }) => !isLeftover(metric))) : all
+    return rows.filter((row) => !(isPending && hasNoData(row)))
   }, [all, isPending, data])
 
   // Until it is known which rows stay, the headline must neither warn nor give good news

@@ -1,9 +1,8 @@
 // The overview's section with the most important firing alerts, and links to the others.
 import { useMemo } from 'preact/hooks'
-import type { HistoryResponse } from '../../../../../protocols/http/decision-responses.ts'
 import type { RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
-import { deliveries, lostMessages } from '../../alerts/alerts-of-alertmanager.ts'
 import { isInformational } from '../../alerts/severity.ts'
+import { embeddedPath, useDeliveries } from '../../alerts/use-deliveries.ts'
 import { useKnown } from '../../alerts/use-known.ts'
 import { State } from '../../design/state.tsx'
 import { useLater } from '../../navigation/later.ts'
@@ -11,7 +10,7 @@ import { DeadReceivers } from '../../parts/decisions.tsx'
 import { teamLink, useTeam } from '../../parts/team-choice.tsx'
 import { isTenant } from '../../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../../server/flags.ts'
-import { isReliable, useApi, useApiState } from '../../server/load.ts'
+import { isReliable, useApiState } from '../../server/load.ts'
 import { countText } from '../../text.ts'
 import { linesOf, rowsOf, type Row } from '../alerts/alert-rows.ts'
 import { useActiveIncidents } from '../alerts/active-incidents.ts'
@@ -20,8 +19,8 @@ import { NoRows, OverviewSection } from './section.tsx'
 const linesMax = 6
 
 /**
- * Loads the alerts of all rules. `all` has a row for each pending or firing alert. `known` has the Alertmanager's
- * alerts and silences, and `sources` the states of the requests that load them.
+ * Loads the alerts of all rules, and with `incidents` the posted ones. `all` has a row for each pending or firing
+ * alert. `known` has the Alertmanager's alerts and silences, and `sources` the states of the requests that load them.
  */
 export function useAlerts() {
   const loaded = useApiState<RulesData>('api/v1/rules', { parameters: { type: 'alert' }, everyMs: 10_000 })
@@ -29,11 +28,11 @@ export function useAlerts() {
   const incidents = useActiveIncidents()
   const rules = loaded.answer?.data.groups.flatMap((group) => group.rules) ?? []
   const all = useMemo(
-    () => rowsOf(rules, known.alerts, incidents, isAcknowledged, known.silencedPending),
-    [loaded.answer, known, incidents],
+    () => rowsOf(rules, known.alerts, incidents.answer ?? [], isAcknowledged, known.silencedPending),
+    [loaded.answer, known, incidents.answer],
   )
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
-  return { loaded, rules, sources, known, reload, all, firing }
+  return { loaded, incidents, rules, sources, known, reload, all, firing }
 }
 
 type Alerts = ReturnType<typeof useAlerts>
@@ -69,16 +68,18 @@ export function Firing(alerts: Alerts) {
   )
 }
 
-function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonly<{ shown: readonly Row[] }>) {
+function Lines({
+  shown,
+  loaded,
+  incidents,
+  rules,
+  known,
+  reload,
+  firing,
+}: Alerts & Readonly<{ shown: readonly Row[] }>) {
   const hasAlertmanager = showsAlertmanager(useFlags())
   const team = useTeam()
-  const history = useApi<HistoryResponse>('alertmanager/api/promhive/history', {
-    parameters: deliveries,
-    everyMs: 10_000,
-    isEnabled: hasAlertmanager,
-  }).answer
-  // By the fingerprint of an alert: its last notification, if that failed
-  const lost = useMemo(() => lostMessages(history?.data), [history])
+  const { dead, lost } = useDeliveries(embeddedPath, hasAlertmanager)
   // The list's code is loaded separately, while the requests are pending
   const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
   // A heartbeat such as `Watchdog` fires while everything works
@@ -87,8 +88,8 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
 
   return (
     <>
-      <DeadReceivers history={history?.data} />
-      {isOnlyInformational && isReliable(loaded) && (
+      <DeadReceivers receivers={dead} />
+      {isOnlyInformational && isReliable(loaded) && isReliable(incidents) && (
         <NoRows>
           {/* A tenant sees a shared rule only while it has an alert of that rule */}
           {rules.length > 0 || isTenant ? (

@@ -1,5 +1,5 @@
 // The table of machines on the overview. A server without node exporters shows nothing.
-import { useMemo, useState } from 'preact/hooks'
+import { useCallback, useState } from 'preact/hooks'
 import type { TargetRename } from '../../../../../protocols/http/targets/changed-targets.ts'
 import { machineDashboardUid } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { printFilter } from '../../dashboard/variables/filters.ts'
@@ -45,8 +45,8 @@ export function useMachines(firing: readonly Row[]) {
     parameters: { query: machinesQuery },
     everyMs: 15_000,
   })
-  const all = useMemo(() => machinesOf(loaded.answer?.data.result ?? [], firing), [loaded.answer, firing])
-  return useWithoutLeftovers({ loaded, all }, ({ state }) => state === 'missing')
+  const rowsOf = useCallback((samples: readonly MachineSample[]) => machinesOf(samples, firing), [firing])
+  return useWithoutLeftovers(loaded, rowsOf, ({ state }) => state === 'missing')
 }
 
 export function Machines({

@@ -1,5 +1,5 @@
 // The list of sites and other checks, with the causes of their failures. A server without any shows nothing.
-import { useMemo, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import type { TargetRename } from '../../../../../protocols/http/targets/changed-targets.ts'
 import { formOf } from '../../server/api.ts'
 import { List } from '../../design/list.tsx'
@@ -28,8 +28,7 @@ export function useSites(isWanted = true) {
     everyMs: 10_000,
     isEnabled: isWanted,
   })
-  const all = useMemo(() => sitesOf(loaded.answer?.data.result ?? []), [loaded.answer])
-  const remaining = useWithoutLeftovers({ loaded, all }, ({ state }) => state === 'no data')
+  const remaining = useWithoutLeftovers(loaded, sitesOf, ({ state }) => state === 'no data')
   return { ...remaining, noun: nounFor(remaining.all) }
 }
 

@@ -89,7 +89,7 @@ export function Summary({ everything, team, blindSpots, range }: Props) {
           count={health.alerts.length}
           note={alertNotes.join(' ')}
           level={health.alerts.includes('bad') ? 'bad' : 'warning'}
-          source={alerts.loaded}
+          source={isReliable(alerts.loaded) ? alerts.incidents : alerts.loaded}
           points={sumOf(trends('alerts').filter(({ metric }) => !isInformational(metric)))}
           range={range}
         />
@@ -171,7 +171,16 @@ function healthOf(
   const { alerts, targets, sites, machines } = view
   return {
     ...teamHealthOf(view, { total: totalOf(totals, 'targets'), down: totalOf(totals, 'down') }),
-    data: reliabilityOf([alerts.loaded, targets, blindSpots.loaded, sites.loaded, machines.loaded, totals, hive]),
+    data: reliabilityOf([
+      alerts.loaded,
+      alerts.incidents,
+      targets,
+      blindSpots.loaded,
+      sites.loaded,
+      machines.loaded,
+      totals,
+      hive,
+    ]),
     rules: {
       total: alerts.rules.length,
       failing: countWhere(alerts.rules, 'health', 'err'),

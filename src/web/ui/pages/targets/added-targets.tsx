@@ -97,7 +97,8 @@ export function AddedTargetList({ loaded, search, sites, pools, edit }: Props) {
 function statusOf({ kind }: AddedTarget, site: Site | undefined, scraped: ScrapedTarget | undefined): Status | null {
   // The error of a check has more details than its cause
   const error = withoutUrl(scraped?.lastError ?? '')
-  if (kind === 'exporter' || scraped?.health === 'down')
+  const hasFailedScrape = scraped?.health === 'down' && scraped.probe === undefined
+  if (kind === 'exporter' || hasFailedScrape)
     return scraped === undefined ? null : { level: healthKinds[scraped.health], text: scraped.health, cause: error }
 
   if (site === undefined) return { level: 'off', text: 'no data', cause: '' }

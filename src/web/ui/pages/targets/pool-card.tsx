@@ -40,8 +40,10 @@ const menuProps = { button: { kind: 'plain', isSmall: true, icon: Ellipsis }, al
 
 type Props = Readonly<{
   pool: Pool
-  /** The checks and blackbox probes that fail or cannot run, in all pools. */
-  deadSites: readonly Site[]
+  /** The checks and blackbox probes that fail, in all pools. */
+  downSites: readonly Site[]
+  /** False if a filter leaves the targets of some states out of the counts. */
+  hasAllStates: boolean
   /** Whether the card is unfolded by default. */
   opens: boolean
   /** Null if the page shows only this pool. */
@@ -50,28 +52,17 @@ type Props = Readonly<{
   ordered: (() => void) | null
 }>
 
-export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) {
+export function PoolCard({ pool, downSites, hasAllStates, opens, showAlone, ordered }: Props) {
   const { name, up, down, unknown, targets } = pool
   const [shown, showMoreButton] = useFirst(targets, initialRowCount, rowsPerClick)
   // The server counts all targets of a pool, but may list only some
   const unlistedCount = sizeOf(pool) - targets.length
 
-  const jobs = new Set(targets.map(({ labels }) => labels['job']))
-  const deadSitesByInstance = Map.groupBy(
-    deadSites.filter(({ labels }) => jobs.has(labels['job'])),
-    (site) => site.name,
-  )
-  const deadSiteOf = ({ labels }: Target): Site | undefined => {
-    const candidates = deadSitesByInstance.get(labels['instance'] ?? '') ?? []
+  const downSitesByInstance = Map.groupBy(downSites, (site) => site.name)
+  const downSiteOf = ({ labels }: Target): Site | undefined => {
+    const candidates = downSitesByInstance.get(labels['instance'] ?? '') ?? []
     return candidates.find((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key]))
   }
-  // The target of a dead site counts as up, because its probe has a result. So a pool with dead sites says "scraped"
-  // instead of "up", and shows no share as good
-  const hasDeadSites = deadSitesByInstance.size > 0
-  const neutralShares: readonly Share[] = [
-    ['off', up + unknown],
-    ['bad', down],
-  ]
 
   return (
     <FoldCard
@@ -86,16 +77,18 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
           )}
           {unknown > 0 && (
             <State of="off" isBadge>
-              {countText(unknown)} not scraped yet
+              {countText(unknown)} unknown
             </State>
           )}
         </>
       }
       figures={
-        <>
-          {countText(up)} of {countText(sizeOf(pool))} {hasDeadSites ? 'scraped' : 'up'}
-          <ShareBar shares={hasDeadSites ? neutralShares : healthShares(pool)} />
-        </>
+        hasAllStates && (
+          <>
+            {countText(up)} of {countText(sizeOf(pool))} up
+            <ShareBar shares={healthShares(pool)} />
+          </>
+        )
       }
       actions={
         <Menu label={`Actions for the pool ${name}`} {...menuProps}>
@@ -128,7 +121,7 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
                 key={target.scrapeUrl + JSON.stringify(target.labels)}
                 pool={name}
                 target={target}
-                deadSite={deadSiteOf(target)}
+                downSite={downSiteOf(target)}
                 ordered={ordered}
               />
             ))}
@@ -155,31 +148,33 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
   )
 }
 
-type RowProps = Readonly<{ pool: string; target: Target; deadSite: Site | undefined }> & Pick<Props, 'ordered'>
+type RowProps = Readonly<{ pool: string; target: Target; downSite: Site | undefined }> & Pick<Props, 'ordered'>
 
-/** The target of a probe is up even while the probe fails. */
+/** The series `up` of a probe is 1 even while the probe fails. */
 const checksQuery = (labels: Target['labels']): string =>
   `${seriesText({ ...labels, __name__: 'probe_success' })} or ${seriesText({ ...labels, __name__: 'up' })}`
 
-/** The row of a site may show the URL of a blackbox exporter, which is not what is down. */
-const stateTextOf = (site: Site): string =>
-  site.state === 'down' && nounFor([site]) === 'site' ? 'site down' : site.state
+function stateTextOf({ health, probe }: Target, downSite: Site | undefined): string {
+  if (probe === 'notRun') return 'not checked'
+  // The row of a site may show the URL of a blackbox exporter, which is not what is down
+  return probe === 'failed' && downSite !== undefined && nounFor([downSite]) === 'site' ? 'site down' : health
+}
 
 /** In a hive, `target.ownerReason` says which node scrapes the target and why, if the choice is unusual. */
-function TargetRow({ pool, target, deadSite, ordered }: RowProps) {
-  const { scrapeUrl, labels, health, lastScrape, lastScrapeDuration, lastError, pausedUntil } = target
+function TargetRow({ pool, target, downSite, ordered }: RowProps) {
+  const { scrapeUrl, labels, health, probe, lastScrape, lastScrapeDuration, lastError, pausedUntil } = target
   const { isUnderWay, problem, send } = useOrder(() => ordered?.())
   const storesSamples = useFlags()?.['agent'] !== 'true'
   const targetParameters = { scrapePool: pool, scrapeUrl }
-  const state = deadSite === undefined ? healthKinds[health] : siteLevels[deadSite.state]
-  const error = withoutUrl(lastError) || (deadSite?.cause ?? '')
-  // A check that fails has an error too, but its target is up
-  const hint = isTenant || health !== 'down' ? null : targetHint(scrapeUrl, lastError)
+  const state = probe === 'notRun' ? siteLevels['not checked'] : healthKinds[health]
+  const error = withoutUrl(lastError) || (probe === 'failed' ? (downSite?.cause ?? '') : '')
+  const hasFailedScrape = health === 'down' && probe === undefined
+  const hint = hasFailedScrape && !isTenant ? targetHint(scrapeUrl, lastError) : null
   return (
     <li class={styles.target} data-state={state}>
       <span>
         <State of={state} isBadge>
-          {deadSite === undefined ? health : stateTextOf(deadSite)}
+          {stateTextOf(target, downSite)}
         </State>
       </span>
       <span class={styles.endpoint}>

@@ -8,7 +8,15 @@ import { Notice, Problem } from '../../design/notice.tsx'
 import { CopyButton } from '../../parts/copy-button.tsx'
 import { useChange } from '../rules/use-change.ts'
 import styles from './added-targets.module.css'
-import { addTarget, changeTarget, emptyFields, settingsOf, tryTarget, type Fields } from './target-form.ts'
+import {
+  addTarget,
+  changeTarget,
+  emptyFields,
+  settingsOf,
+  tryTarget,
+  filledOptions,
+  type Fields,
+} from './target-form.ts'
 import { TargetOptions, verbatim } from './target-options.tsx'
 
 const examples = [
@@ -20,17 +28,25 @@ const examples = [
   ['cron://backup', 'a job that reports when it has run'],
 ] as const
 
-export type TargetDialogProps = Readonly<{
+export type Editing = Readonly<{
   /** The target to change; null to add one. */
   old: AddedTarget | null
-  /** Called after each attempt to save, because a failure may mean that the list is outdated. */
-  changed: () => void
-  close: () => void
+  /** What the user has typed before it turned out that the target exists. */
+  typed?: Partial<Fields>
 }>
 
-export function TargetDialog({ old, changed, close }: TargetDialogProps) {
+export type TargetDialogProps = Editing &
+  Readonly<{
+    /** Opens the dialog for another target. */
+    edit: (editing: Editing) => void
+    /** Called after each attempt to save, because a failure may mean that the list is outdated. */
+    changed: () => void
+    close: () => void
+  }>
+
+export function TargetDialog({ old, typed, edit, changed, close }: TargetDialogProps) {
   const draftKey = old === null ? 'target' : `target ${old.id} ${old.version}`
-  const [fields, change, discard] = useForm<Fields>(draftKey, { ...emptyFields, ...old?.settings })
+  const [fields, change, discard] = useForm<Fields>(draftKey, { ...emptyFields, ...old?.settings, ...typed })
   const [tried, setTried] = useState<Readonly<{ input: string; trial: TargetTrial }> | null>(null)
   const [saved, setSaved] = useState<SavedTargets | null>(null)
   const [renewsToken, setRenewsToken] = useState(false)
@@ -40,7 +56,15 @@ export function TargetDialog({ old, changed, close }: TargetDialogProps) {
   const input = JSON.stringify(settings)
   // A result counts only for the input that was tried
   const trial = tried?.input === input ? tried.trial : null
+  // A second Enter must not save a typing error
+  const hasPassed = trial !== null && trial.problem === null && trial.conflict === null
+  const tryText = trial === null ? 'Try' : 'Try again'
+  const existing = trial?.conflict?.existing ?? null
 
+  const editExisting = (target: AddedTarget): void => {
+    discard()
+    edit({ old: target, typed: filledOptions(settings) })
+  }
   const discardAndClose = (): void => {
     discard()
     close()
@@ -65,7 +89,7 @@ export function TargetDialog({ old, changed, close }: TargetDialogProps) {
         class="form"
         onSubmit={(event) => {
           event.preventDefault()
-          if (!isBusy) run(trial === null ? tryNow : () => save(trial))
+          if (!isBusy) run(hasPassed ? () => save(trial) : tryNow)
         }}
       >
         <label>
@@ -92,23 +116,24 @@ export function TargetDialog({ old, changed, close }: TargetDialogProps) {
         </div>
         <DialogActions>
           <Button onClick={discardAndClose}>Cancel</Button>
-          {trial !== null && (
+          {hasPassed && (
             <Button disabled={isBusy} onClick={() => run(tryNow)}>
               Try again
             </Button>
           )}
+          {trial !== null && trial.problem !== null && trial.conflict === null && (
+            <Button disabled={isBusy} onClick={() => run(() => save(trial))}>
+              Save anyway
+            </Button>
+          )}
+          {existing !== null && <Button onClick={() => editExisting(existing)}>Change that one</Button>}
           <Button key="submit" type="submit" kind="primary" aria-busy={isBusy}>
-            {submitText(trial)}
+            {hasPassed ? 'Save' : tryText}
           </Button>
         </DialogActions>
       </form>
     </Dialog>
   )
-}
-
-function submitText(trial: TargetTrial | null): string {
-  if (trial === null) return 'Try'
-  return trial.problem === null ? 'Save' : 'Save anyway'
 }
 
 const Examples = () => (
@@ -124,7 +149,9 @@ const Examples = () => (
   </dl>
 )
 
-function TrialResult({ trial: { problem, targets, warnings } }: { trial: TargetTrial }) {
+function TrialResult({ trial: { problem, conflict, targets, warnings } }: { trial: TargetTrial }) {
+  if (conflict !== null) return <Notice>{conflict.problem}</Notice>
+
   const node = targets[0]?.node ?? null
   return (
     <>
@@ -137,7 +164,11 @@ function TrialResult({ trial: { problem, targets, warnings } }: { trial: TargetT
           ))}
         </Notice>
       ) : (
-        <Notice kind="bad">{problem}</Notice>
+        <Notice kind="bad">
+          {problem.split('\n').map((line) => (
+            <div key={line}>{line}</div>
+          ))}
+        </Notice>
       )}
       {node !== null && <Notice kind="info">This address means the machine of the node {node}.</Notice>}
       <Warnings texts={warnings} />

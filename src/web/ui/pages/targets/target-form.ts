@@ -83,6 +83,9 @@ export function settingsOf(fields: Fields): TargetSettings {
   return { target: fields.target.trim(), ...Object.fromEntries(options) }
 }
 
+export const filledOptions = ({ target: _, ...options }: TargetSettings): Partial<Fields> =>
+  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== '' && value !== false))
+
 async function send<T>(method: 'POST' | 'PUT' | 'DELETE', path: string, parameters: Parameters, body?: TargetSettings) {
   return (await sendChange<Envelope<T>>(method, `${path}?${formOf(parameters).toString()}`, body)).data
 }

@@ -11,7 +11,7 @@ const optionTexts: Readonly<Record<Option, Readonly<{ label: string; placeholder
   name: { label: 'Name on pages and in notifications' },
   job: { label: 'Label "job"' },
   keyword: { label: 'Text that the page must contain' },
-  status: { label: 'Expected status', placeholder: 'any of 2xx, or such as 200,401' },
+  status: { label: 'Expected status', placeholder: '2xx, or such as 200,401' },
   insecure: { label: 'Accept any certificate' },
   every: { label: 'Runs every', placeholder: 'such as 1d or 30m' },
   schedule: { label: 'Or at the times in its crontab', placeholder: 'such as 0 4 * * 1-5' },
