@@ -1,5 +1,6 @@
 // Answers the requests of the HTTP API (src/web/api/prometheus/backend.ts). Each request goes to the actor that owns
 // the data. Methods that need the storage are called only when it is ready; src/web/api sees to that.
+import type { Alert } from '../../alerting/alertmanager/alerts/alert.ts'
 import type { AvailabilityService } from '../../analysis/availability/service.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -67,7 +68,6 @@ export type BackendDependencies = ReadDependencies &
     | 'profiles'
     | 'cluster'
     | 'alertmanager'
-    | 'postedAlerts'
     | 'statusPage'
   > &
   Readonly<{
@@ -81,6 +81,8 @@ export type BackendDependencies = ReadDependencies &
     /** The list of failures of the monitoring itself, such as a job without targets. */
     blindSpots: () => ApiBackend['blindSpots']
     knownTargets: () => TargetLookup
+    /** The unresolved alerts of the embedded Alertmanager, also if `alertmanager` hides it from the server's users. */
+    embeddedAlerts: () => Iterable<Alert>
     cron: ApiBackend['cron']
     keptAvailability: AvailabilityRetention
     annotations: ApiBackend['annotations']
@@ -197,7 +199,10 @@ export function apiBackend(deps: BackendDependencies): ServerBackend {
     profiles: deps.profiles,
     cluster: deps.cluster,
     alertmanager: deps.alertmanager,
-    postedAlerts: deps.postedAlerts,
+    postedAlerts() {
+      const alerts = deps.alertmanager === null ? [] : [...deps.embeddedAlerts()]
+      return alerts.filter(({ origin }) => origin === undefined).map(({ identity }) => identity.labels)
+    },
   }
 }
 

@@ -595,12 +595,6 @@ export class Server {
     return alertmanager.handler
   }
 
-  #postedAlerts(): ReturnType<BackendDependencies['postedAlerts']> {
-    if (this.#shownAlertmanager() === null) return []
-    const alerts = Array.from(this.#deps.alertmanager?.running()?.alerts() ?? [])
-    return alerts.filter(({ origin }) => origin === undefined).map(({ identity }) => identity.labels)
-  }
-
   async #historyOverview(): Promise<HistoryOverview | null> {
     const { history = null, everyone = null } = this.#opened ?? {}
     if (history === null) return null
@@ -674,7 +668,7 @@ export class Server {
       cluster: member?.backend(request, () => this.#setupWarnings) ?? null,
       alertmanager: this.#shownAlertmanager(),
       matchingSilences: (labels) => this.#deps.alertmanager?.silences()?.matching(labels) ?? [],
-      postedAlerts: () => this.#postedAlerts(),
+      embeddedAlerts: () => this.#deps.alertmanager?.running()?.alerts() ?? [],
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
       alertmanagerConnections: () => requireOpened(this.#opened).roles.alertmanagerConnections(),
       otlp: this.#otlp,

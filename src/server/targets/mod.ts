@@ -1,7 +1,7 @@
 // Tries, saves, changes, removes and lists the targets in a directory that `promhive init` wrote. The commands and the
 // server's API both use these functions, which take and return plain data.
 export type { FilesContext, TargetContext } from './context.ts'
-export { findConflict } from './conflicts.ts'
+export { findConflict } from './trials/conflicts.ts'
 export { crontabLine } from './crontab.ts'
 export { listTargets, type ListedTarget } from './listing.ts'
 export { tryReplacements } from './replacements.ts'

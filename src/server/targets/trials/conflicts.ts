@@ -1,10 +1,10 @@
 // Tells a form after a trial what saving would find: that the target is there already, or that its name is taken.
-import { inPlaceOf } from './changes.ts'
-import type { FilesContext } from './context.ts'
-import { findMatch, type Match } from './duplicates.ts'
-import { describeTarget, editableTargets, type ListedTarget } from './listing.ts'
-import { TargetFiles } from './target-files.ts'
-import type { Trial } from './trial.ts'
+import { inPlaceOf } from '../changes.ts'
+import type { FilesContext } from '../context.ts'
+import { findMatch, type Match } from '../duplicates.ts'
+import { describeTarget, editableTargets, type ListedTarget } from '../listing.ts'
+import { TargetFiles } from '../target-files.ts'
+import type { Trial } from '../trial.ts'
 
 /** `existing` is the target that the user probably means; null if another one merely has the name. */
 export type Conflict = Readonly<{ problem: string; existing: ListedTarget | null }>

@@ -1,12 +1,12 @@
 // Finds the exporter at an address, or those on the usual ports of a machine.
-import { PromhiveError } from '../../core/base/errors.ts'
-import type { Http } from '../../core/ports/http.ts'
-import { addressOf, type HttpArgument } from './argument.ts'
-import { identifyExporter, knownExporters, nodeExporterPort, portOf, wellKnownPorts } from './exporters.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
+import type { Http } from '../../../core/ports/http.ts'
+import { addressOf, type HttpArgument } from '../argument.ts'
+import { identifyExporter, knownExporters, nodeExporterPort, portOf, wellKnownPorts } from '../exporters.ts'
 import { withAdvice } from './failure-advice.ts'
-import type { Findings } from './findings.ts'
-import type { TargetRequest } from './request.ts'
-import type { NewTarget } from './target-files.ts'
+import type { Findings } from '../findings.ts'
+import type { TargetRequest } from '../request.ts'
+import type { NewTarget } from '../target-files.ts'
 
 const installAdvice = 'On that machine, install prometheus-node-exporter, and let this machine reach its port.'
 

@@ -1,10 +1,10 @@
 // Probes a web site through the blackbox exporter, as the server will.
 // A direct request would prove little, because the exporter has its own trusted certificates, IP version and accepted
 // statuses.
-import { messageOf } from '../../core/base/errors.ts'
-import type { ScrapeJob } from '../../config/scrape-config.ts'
-import type { Http } from '../../core/ports/http.ts'
-import { defaultBlackboxAddress } from './jobs.ts'
+import { messageOf } from '../../../core/base/errors.ts'
+import type { ScrapeJob } from '../../../config/scrape-config.ts'
+import type { Http } from '../../../core/ports/http.ts'
+import { defaultBlackboxAddress } from '../jobs.ts'
 
 export type SiteCheck = Readonly<{ isUp: boolean; detail: string }>
 
