@@ -48,7 +48,14 @@ export default function AlertsPage() {
   const incidents = useActiveIncidents()
   // A row for each alert. `sent` is the same alert in the Alertmanager, and the recorded incidents give exact times
   const allRows = useMemo(
-    () => rowsOf(rules, alertmanagerState.alerts, incidents.answer ?? [], isAcknowledged, alertmanagerState.silencedPending),
+    () =>
+      rowsOf(
+        rules,
+        alertmanagerState.alerts,
+        incidents.answer ?? [],
+        isAcknowledged,
+        alertmanagerState.silencedPending,
+      ),
     [answer, alertmanagerState, incidents.answer],
   )
 
