@@ -93,12 +93,13 @@ export type ConversionProgress = Readonly<{
 
 export type NamedBytes = Readonly<{ name: string; bytes: number }>
 
-/** Estimates from a sample of the series in blocks. */
+/** Estimates from a sample of the series in the blocks and the head. */
 export type StorageContentsData = Readonly<{
   /** The largest first. */
   metrics: readonly NamedBytes[]
   /** The name is empty for series without a job. */
   jobs: readonly NamedBytes[]
+  /** The series that were read in blocks. */
   sampledSeries: number
   /** Blocks of the sample that could not be read. */
   skippedBlocks: number

@@ -43,7 +43,7 @@ import { coarsened, periodsOf } from '../../storage/retention/usage/periods.ts'
 import { previewRules } from '../../storage/retention/usage/rule-preview.ts'
 import { usageOperations, type WorkerUsage } from '../../storage/shards/shared/usage-operations.ts'
 import { blockRanges, retentionBytes } from '../../storage/tsdb/compact/plan.ts'
-import { estimateContents } from '../../storage/tsdb/sampling/contents.ts'
+import { estimateContents, largestFirst, type Contents, type NamedBytes } from '../../storage/tsdb/sampling/contents.ts'
 import type { StoredGroups } from '../../storage/tsdb/sampling/stored-groups.ts'
 import type { StoredMetric, TriedFile } from '../../web/api/prometheus/usage/storage-routes.ts'
 import type { Storage } from './storage.ts'
@@ -72,6 +72,8 @@ type Measurement = Pick<WorkerUsage, 'blocks' | 'headFromMs'> &
 const periodsMax = 200
 /** The length of the lists of the largest metrics and jobs. */
 const namesMax = 10
+/** So many names are kept of the blocks, because one with few bytes there may have many in the head. */
+const blockNamesMax = 500
 const cachedScopesMax = 100
 /** The ends of delays whose time is unknown, or that do not exist. */
 const unknownEndMs = Infinity
@@ -81,8 +83,8 @@ export class UsageReports {
   readonly #deps: UsageDependencies
   readonly #samplingQueue = new Serial()
   #measuring: Promise<Measurement> | null = null
-  /** The results of `contents` by scope. They are valid as long as the blocks are those with these ULIDs. */
-  #cache = { blockUlids: '', byScope: new Map<string, StorageContentsData>() }
+  /** The contents of the blocks by scope. They are valid as long as the blocks are those with these ULIDs. */
+  #cache = { blockUlids: '', byScope: new Map<string, Contents>() }
 
   constructor(deps: UsageDependencies) {
     this.#deps = deps
@@ -119,31 +121,51 @@ export class UsageReports {
   }
 
   /**
-   * Estimates what takes the space in the blocks, by sampling them.
+   * Estimates what takes the space in the blocks and the head, by sampling them.
    * @param scope a tenant's matchers; empty for all series.
    */
   contents(scope: readonly Matcher[], signal: Cancellation): Promise<StorageContentsData> {
     const { storage, reserving } = this.#deps
-    return this.#samplingQueue.run(async () => {
-      const { blocks } = await this.#workerUsage(signal)
-      const blockUlids = blocks.map(({ ulid }) => ulid).join()
-      if (blockUlids !== this.#cache.blockUlids || this.#cache.byScope.size > cachedScopesMax)
-        this.#cache = { blockUlids, byScope: new Map() }
-      const cached = this.#cache.byScope.get(matchersKey(scope))
-      if (cached !== undefined) return cached
+    const withHead = async (kind: 'metric' | 'job', inBlocks: readonly NamedBytes[]): Promise<NamedBytes[]> => {
+      const head = await reserving(signal, (reservation) =>
+        storage.storedSeries.measureHead({ kind }, scope, reservation),
+      )
+      const sums = new Map(inBlocks.map(({ name, bytes }) => [name, bytes]))
+      // Series whose samples were deleted stay in the head for a while, without bytes
+      for (const [name, { bytes }] of head) if (bytes > 0) sums.set(`${name}`, (sums.get(`${name}`) ?? 0) + bytes)
+      return largestFirst(sums).slice(0, namesMax)
+    }
 
-      // `estimatesDense` also estimates the size that the blocks would have as dense ones
-      const query = { matchers: scope, limit: namesMax, estimatesDense: scope.length === 0 }
-      const contents = await estimateContents(blocks, query, async (ulid, options) => {
-        const samples = await reserving(signal, (reservation) =>
-          storage.workers.requestAll(usageOperations.sampleBlock, { ...options, ulid }, reservation),
-        )
-        // Only the worker that has the block returns a sample
-        return samples.find((sample) => sample !== null) ?? null
-      })
-      if (contents.skippedBlocks === 0) this.#cache.byScope.set(matchersKey(scope), contents)
-      return contents
+    return this.#samplingQueue.run(async () => {
+      const contents = await this.#blockContents(scope, signal)
+      return {
+        ...contents,
+        metrics: await withHead('metric', contents.metrics),
+        jobs: await withHead('job', contents.jobs),
+      }
     })
+  }
+
+  async #blockContents(scope: readonly Matcher[], signal: Cancellation): Promise<Contents> {
+    const { storage, reserving } = this.#deps
+    const { blocks } = await this.#workerUsage(signal)
+    const blockUlids = blocks.map(({ ulid }) => ulid).join()
+    if (blockUlids !== this.#cache.blockUlids || this.#cache.byScope.size > cachedScopesMax)
+      this.#cache = { blockUlids, byScope: new Map() }
+    const cached = this.#cache.byScope.get(matchersKey(scope))
+    if (cached !== undefined) return cached
+
+    // `estimatesDense` also estimates the size that the blocks would have as dense ones
+    const query = { matchers: scope, limit: blockNamesMax, estimatesDense: scope.length === 0 }
+    const contents = await estimateContents(blocks, query, async (ulid, options) => {
+      const samples = await reserving(signal, (reservation) =>
+        storage.workers.requestAll(usageOperations.sampleBlock, { ...options, ulid }, reservation),
+      )
+      // Only the worker that has the block returns a sample
+      return samples.find((sample) => sample !== null) ?? null
+    })
+    if (contents.skippedBlocks === 0) this.#cache.byScope.set(matchersKey(scope), contents)
+    return contents
   }
 
   /** Measures what each metric takes on this node's disk, by its name. */

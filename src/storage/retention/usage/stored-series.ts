@@ -12,7 +12,7 @@ import type { StorageWorkers } from '../../shards/main/workers.ts'
 import { usageOperations } from '../../shards/shared/usage-operations.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
 import { sumOfBytes } from '../../tsdb/sampling/draw.ts'
-import type { Grouping, GroupKey, GroupOptions } from '../../tsdb/sampling/groups.ts'
+import type { Grouping, GroupKey, GroupOptions, HeadGrouping } from '../../tsdb/sampling/groups.ts'
 import { addHeadParts, emptyHeadPart, type HeadPart } from '../../tsdb/sampling/head-groups.ts'
 import {
   blockOptions,
@@ -61,17 +61,28 @@ export class StoredSeries {
     return this.#measuring.run(() => this.#measure(query, signal))
   }
 
-  async #measure(query: GroupsQuery, signal: Cancellation | undefined): Promise<StoredGroups> {
-    const { workers, clock, hive } = this.#deps
-    const { grouping, scope = [], estimatesDense = false } = query
+  /** Measures only the samples that are not in blocks yet. */
+  async measureHead(
+    grouping: HeadGrouping,
+    scope: readonly Matcher[],
+    signal?: Cancellation,
+  ): Promise<ReadonlyMap<GroupKey, HeadPart>> {
+    const { workers, clock } = this.#deps
     // `encodedMax` is the number of series whose size in the dense format is estimated
-    const headResponses = await workers.requestAll(
+    const responses = await workers.requestAll(
       usageOperations.headGroups,
       { grouping, scope, measuredMax: headMeasuredMax, encodedMax: 0, nowMs: clock.nowMs() },
       signal,
     )
     const head = new Map<GroupKey, HeadPart>()
-    for (const [key, part] of headResponses.flat()) head.set(key, addHeadParts(head.get(key) ?? emptyHeadPart, part))
+    for (const [key, part] of responses.flat()) head.set(key, addHeadParts(head.get(key) ?? emptyHeadPart, part))
+    return head
+  }
+
+  async #measure(query: GroupsQuery, signal: Cancellation | undefined): Promise<StoredGroups> {
+    const { workers, clock, hive } = this.#deps
+    const { grouping, scope = [], estimatesDense = false } = query
+    const head = await this.measureHead(grouping, scope, signal)
 
     const usages = await workers.requestAll(usageOperations.usage, null, signal)
     const isBeingImported = ({ shard }: BlockFacts): boolean => shard === null && hive !== undefined

@@ -3,7 +3,7 @@ import type { Matcher } from '../../../core/model/matcher.ts'
 import type { BlockParts } from '../../tsdb/sampling/block-groups.ts'
 import type { BlockSample, SampleOptions } from '../../tsdb/sampling/block-sample.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
-import type { GroupOptions } from '../../tsdb/sampling/groups.ts'
+import type { GroupOptions, HeadGroupOptions } from '../../tsdb/sampling/groups.ts'
 import type { HeadParts } from '../../tsdb/sampling/head-groups.ts'
 import { operation } from './operations.ts'
 
@@ -37,5 +37,5 @@ export const usageOperations = {
   sampleBlock: operation<SampleOptions & Readonly<{ ulid: string }>, BlockSample | null>('sampleBlock'),
   /** Measures a block by groups of series, such as metrics or retention rules. Null as for `sampleBlock`. */
   blockGroups: operation<GroupOptions & Readonly<{ ulid: string }>, BlockParts | null>('blockGroups'),
-  headGroups: operation<GroupOptions & Readonly<{ nowMs: number }>, HeadParts>('headGroups'),
+  headGroups: operation<HeadGroupOptions & Readonly<{ nowMs: number }>, HeadParts>('headGroups'),
 } as const

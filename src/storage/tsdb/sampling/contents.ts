@@ -127,7 +127,10 @@ function bytesBy(key: 'metric' | 'job', samples: readonly WeightedSample[]): Nam
       sums.set(name, (sums.get(name) ?? 0) + measured.share * bytes)
     }
   }
+  return largestFirst(sums)
+}
 
-  const rows = Array.from(sums, ([name, bytes]) => ({ name, bytes: Math.round(bytes) }))
+export function largestFirst(bytesByName: ReadonlyMap<string, number>): NamedBytes[] {
+  const rows = Array.from(bytesByName, ([name, bytes]) => ({ name, bytes: Math.round(bytes) }))
   return rows.sort((a, b) => b.bytes - a.bytes || compareText(a.name, b.name))
 }

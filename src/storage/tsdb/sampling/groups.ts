@@ -13,6 +13,9 @@ export type Grouping =
    */
   | Readonly<{ kind: 'firstMatch'; selectors: readonly (readonly Matcher[])[] }>
 
+/** A head can also be divided by job. A group's key is then the job's name, or '' for the series without one. */
+export type HeadGrouping = Grouping | Readonly<{ kind: 'job' }>
+
 export type GroupKey = string | number
 
 export type GroupOptions = Readonly<{
@@ -24,6 +27,8 @@ export type GroupOptions = Readonly<{
   /** How many series of each group are also encoded, to estimate `denseBytes`. */
   encodedMax: number
 }>
+
+export type HeadGroupOptions = Omit<GroupOptions, 'grouping'> & Readonly<{ grouping: HeadGrouping }>
 
 /** The number of series is exact. The other figures are projected from the series that were read. */
 export type GroupPart = Readonly<{
@@ -46,7 +51,7 @@ export const groupsMax = 50_000
  * The fewest series that are read per group. A metric needs few: its series are much alike, and there are thousands of
  * metrics. A selector's series differ widely, and a few of them may take most of its bytes.
  */
-const measuredMin = { metric: 3, firstMatch: 100 } as const
+const measuredMin = { metric: 3, job: 10, firstMatch: 100 } as const
 
 /**
  * Divides series by the first selector that matches. Leaves out groups without series.
@@ -101,7 +106,7 @@ export function intersectBySearch(allSeries: Uint32Array, series: Uint32Array): 
  * Draws the series of a group that are read: one from each of equal stretches, so that all its parts are represented.
  * @param total the number of series in all groups.
  */
-export function drawSeries(group: Uint32Array, total: number, options: GroupOptions, rng: Rng): number[] {
+export function drawSeries(group: Uint32Array, total: number, options: HeadGroupOptions, rng: Rng): number[] {
   const share = Math.ceil((options.measuredMax * group.length) / total)
   const count = Math.min(group.length, Math.max(measuredMin[options.grouping.kind], share))
   const stride = group.length / count

@@ -5,7 +5,7 @@
 import { seededRng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { metricNameLabel } from '../../../core/model/labels.ts'
-import type { Matcher } from '../../../core/model/matcher.ts'
+import { equals, type Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import { sampleCount } from '../chunks/decode.ts'
 import type { ChunkData } from '../chunks/encode.ts'
@@ -18,8 +18,8 @@ import {
   firstMatches,
   groupsMax,
   type GroupKey,
-  type GroupOptions,
   type GroupPart,
+  type HeadGroupOptions,
 } from './groups.ts'
 
 /** The rates are those of the series that still get samples. */
@@ -52,30 +52,35 @@ const unknownIntervalMs = 0
  * Takes a step for each series that it reads. It needs no protection against changes of the head: a series that is
  * removed meanwhile has no chunks, and one that takes its number hardly changes an estimate.
  */
-export function* measureHeadGroups(head: Head, options: GroupOptions, nowMs: number): Steps<HeadParts> {
+export function* measureHeadGroups(head: Head, options: HeadGroupOptions, nowMs: number): Steps<HeadParts> {
   const rng = seededRng(fixedSeed)
   const select = (matchers: readonly Matcher[]): Uint32Array => selectSeries(head, compileMatchers(matchers), allShards)
   const seriesInScope = select(options.scope)
 
-  function* byMetric(): Iterable<[GroupKey, Uint32Array]> {
+  function* byLabel(label: string): Iterable<[GroupKey, Uint32Array]> {
     // A pair is the id of a label name with a value
     const { pairs, postings } = head
     // Ids of pairs may be reused during a pause, so the names are read first
     const names = pairs
-      .pairsOf(metricNameLabel)
+      .pairsOf(label)
       .slice(0, groupsMax)
       .map((pair) => pairs.value(pair))
     for (const name of names) {
-      const pair = pairs.find(metricNameLabel, name)
+      const pair = pairs.find(label, name)
       const stillExists = pair !== -1
       if (stillExists) yield [name, intersectBySearch(seriesInScope, Uint32Array.from(postings.list(pair)))]
     }
   }
 
-  const { grouping } = options
-  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, seriesInScope, select)
+  function* groupsOf({ grouping }: HeadGroupOptions): Iterable<[GroupKey, Uint32Array]> {
+    if (grouping.kind === 'firstMatch') return yield* firstMatches(grouping.selectors, seriesInScope, select)
+    if (grouping.kind === 'metric') return yield* byLabel(metricNameLabel)
+    yield* byLabel('job')
+    yield ['', select([...options.scope, equals('job', '')])]
+  }
+
   const parts: [GroupKey, HeadPart][] = []
-  for (const [key, group] of groups) {
+  for (const [key, group] of groupsOf(options)) {
     yield
     if (group.length === 0) continue
     const drawn = drawSeries(group, seriesInScope.length, options, rng)

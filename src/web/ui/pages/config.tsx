@@ -5,7 +5,7 @@ import { useApi } from '../server/load.ts'
 import { ConfigView } from './status/config-view.tsx'
 
 export default function ConfigPage() {
-  const yaml = useApi<Readonly<{ yaml: string }>>('api/v1/status/config').answer?.data.yaml
+  const yaml = useApi<Readonly<{ yaml: string }>>('api/v1/status/config', { everyMs: 10_000 }).answer?.data.yaml
   return (
     <>
       <PageHeader

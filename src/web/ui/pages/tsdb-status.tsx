@@ -6,8 +6,6 @@ import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardi
 import type { LimitsResponse } from '../../../../protocols/http/limit-responses.ts'
 import type { TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useAddress, useParameter } from '../navigation/address.ts'
-import { takesOrders, useFlags } from '../server/flags.ts'
-import { useLaterIf } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
 import { Segments } from '../design/choices.tsx'
 import { classes } from '../design/classes.ts'
@@ -16,8 +14,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { Long } from '../design/labels.tsx'
 import { clockText, countText, roughly } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
-import { DiskUsage, TenantDiskUsage } from './storage/disk-usage.tsx'
-import { UnusedMetrics } from './storage/unused-metrics.tsx'
+import { DiskUsage, slowRefreshMs, TenantDiskUsage } from './storage/disk-usage.tsx'
 import { MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 import { SeriesLimits, TenantLimits, useLimits } from '../parts/limits.tsx'
@@ -75,22 +72,8 @@ export default function TsdbPage() {
       <PageHeader title="Storage">
         <Segments label="Show" value={view} choose={setView} options={views} isTabs />
       </PageHeader>
-      {view === 'series' ? <AllSeries scope={scope} /> : <Disk />}
+      {view === 'series' ? <AllSeries scope={scope} /> : <DiskUsage />}
     </>
-  )
-}
-
-function Disk() {
-  // The form is loaded only if the admin API is enabled, and the user may use it
-  const DeleteSamples = useLaterIf(
-    takesOrders(useFlags()),
-    async () => (await import('./storage/delete-samples.tsx')).DeleteSamples,
-  )
-  return (
-    <DiskUsage>
-      <UnusedMetrics />
-      {DeleteSamples !== null && <DeleteSamples />}
-    </DiskUsage>
   )
 }
 
@@ -130,9 +113,10 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
 
   // The server also counts the series by each value of `focusLabel`
   const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
-  const status = useApi<TsdbStatusData>('api/v1/status/tsdb', { parameters: query })
+  const status = useApi<TsdbStatusData>('api/v1/status/tsdb', { parameters: query, everyMs: slowRefreshMs })
   const growthRequest = useApi<GrowthData>('api/promhive/cardinality/growth', {
     parameters: { ...query, limit: '10', window },
+    everyMs: slowRefreshMs,
   })
   const counts = status.answer?.data
   const growth = growthRequest.answer?.data
@@ -143,9 +127,8 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
   // Which rules, dashboards and queries use the listed metrics is requested once both lists have arrived
   const areMetricsListed = counts !== undefined && growthRequest.state !== 'loading' && label === ''
   const metricUseRequest = useApi<MetricUseData>('api/promhive/cardinality/use', {
-    parameters: {
-      metric: [...new Set(listedMetrics)],
-    },
+    liveParameters: { metric: [...new Set(listedMetrics)].sort() },
+    everyMs: slowRefreshMs,
     isEnabled: areMetricsListed && !isTenant,
   })
   const metricUse = metricUseRequest.answer?.data
@@ -248,7 +231,7 @@ type FiguresProps = Readonly<{
 function Figures({ counts, growth, limits, coversAllSeries }: FiguresProps) {
   // `totalSeries` counts the series in the scope, and `head.numSeries` all series in memory
   const { headStats: head, totalSeries = head.numSeries } = counts
-  // The limits below are refreshed, so a count from the time of loading would soon contradict them
+  // The limits below are refreshed more often, so the count of the lists would contradict them
   const allSeries = limits === undefined || limits.isEstimate || isTenant ? head.numSeries : limits.series
   return (
     <KeyFigures>

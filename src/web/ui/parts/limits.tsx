@@ -115,7 +115,7 @@ export function SeriesLimits({ data }: { data: LimitsResponse | undefined }) {
 }
 
 export function TenantLimits() {
-  const tenants = useApi<TenantLimitsResponse>('api/promhive/limits').answer?.data.tenants ?? []
+  const tenants = useApi<TenantLimitsResponse>('api/promhive/limits', { everyMs: 5_000 }).answer?.data.tenants ?? []
   const limitText = (limit: number, format: (limit: number) => string = countText): string =>
     limit === 0 ? 'no limit' : format(limit)
   return (

@@ -188,7 +188,7 @@ export const diskSpace: ApiTopic = {
       right: 'read',
       summary: 'Find what takes the space',
       description:
-        'Estimates the ten largest metrics and jobs, and what dense blocks would save. A tenant gets only its own series.',
+        'Estimates the ten largest metrics and jobs in blocks and head, and what dense blocks would save. A tenant gets only its own series.',
       response: data(typeNamed('StorageContentsData')),
     },
     {

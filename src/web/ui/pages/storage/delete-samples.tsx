@@ -26,7 +26,8 @@ const cleanTombstones: AdminRequest = {
   successText: 'No block has deleted samples any more.',
 }
 
-export function DeleteSamples() {
+/** `onChange` is called after a request that may have changed the storage. */
+export function DeleteSamples({ onChange }: { onChange: () => void }) {
   const [{ selector, from, until }, change] = useForm('deletion', { selector: '', from: '', until: '' })
   const [unconfirmed, setUnconfirmed] = useState<AdminRequest | null>(null)
   const [isBusy, setBusy] = useState(false)
@@ -72,7 +73,7 @@ export function DeleteSamples() {
   const send = ({ path, successText }: AdminRequest): void =>
     runStep(async () => {
       // The response is empty unless it names nodes that are down
-      const response = await sendChange<'' | Readonly<{ warnings: readonly string[] }>>('POST', path)
+      const response = await sendChange<'' | Readonly<{ warnings: readonly string[] }>>('POST', path).finally(onChange)
       if (response === '') setStatusText(successText)
       else setProblem(response.warnings.join('. '))
     })

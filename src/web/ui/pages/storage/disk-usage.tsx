@@ -1,13 +1,15 @@
 // The view Disk of the page Storage, in the order of a user's questions: how long does the disk last, what takes its
 // space, and what can go.
-import type { ComponentChildren } from 'preact'
+import type { UnusedMetricsData } from '../../../../../protocols/http/cardinality-responses.ts'
 import type { NamedBytes, StorageContentsData, StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import { classes } from '../../design/classes.ts'
 import { Notice } from '../../design/notice.tsx'
+import { useLaterIf } from '../../navigation/later.ts'
 import { bytesText } from '../../parts/bytes-text.ts'
 import { KeyFigure, KeyFigures } from '../../parts/key-figures.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import { takesOrders, useFlags } from '../../server/flags.ts'
 import { useApiState } from '../../server/load.ts'
 import { BlockTimeline } from './block-timeline.tsx'
 import { CountList } from './cardinality-lists.tsx'
@@ -17,13 +19,25 @@ import styles from './disk-usage.module.css'
 import { counted, minuteText, outlookOf, spanText } from './outlook.ts'
 import { RetentionRules } from './retention-rules.tsx'
 import { SpaceCard, usedBytesOf } from './space-card.tsx'
+import { UnusedMetrics } from './unused-metrics.tsx'
 
 const refreshMs = 15_000
+/** For the reports for which the server reads series of every metric. */
+export const slowRefreshMs = 60_000
 
-/** The children are further ways to free space. */
-export function DiskUsage({ children }: { children: ComponentChildren }) {
+export function DiskUsage() {
   const usage = useApiState<StorageData>('api/promhive/storage', { everyMs: refreshMs })
   const loadedContents = useContents()
+  const unused = useApiState<UnusedMetricsData>('api/promhive/cardinality/unused', { everyMs: slowRefreshMs })
+  // The form is loaded only if the admin API is enabled, and the user may use it
+  const DeleteSamples = useLaterIf(
+    takesOrders(useFlags()),
+    async () => (await import('./delete-samples.tsx')).DeleteSamples,
+  )
+  const reloadAll = (): void => {
+    for (const { again } of [usage, loadedContents, unused]) again()
+  }
+
   const data = usage.answer?.data
   const contents = loadedContents.answer?.data
   return (
@@ -52,7 +66,8 @@ export function DiskUsage({ children }: { children: ComponentChildren }) {
         <h2>What can go?</h2>
         {data !== undefined && <RetentionRules data={data} />}
         {data !== undefined && <DenseCard data={data} estimate={contents?.dense} />}
-        {children}
+        <UnusedMetrics loaded={unused} />
+        {DeleteSamples !== null && <DeleteSamples onChange={reloadAll} />}
       </section>
     </>
   )
@@ -64,7 +79,7 @@ export function TenantDiskUsage() {
   const contents = loadedContents.answer?.data
   return (
     <section>
-      {contents !== undefined && contents.sampledSeries > 0 && <h2>What takes the space?</h2>}
+      {contents !== undefined && contents.metrics.length > 0 && <h2>What takes the space?</h2>}
       <LoadBoundary of={[loadedContents]}>
         {contents !== undefined && <LargestMetricsAndJobs contents={contents} />}
       </LoadBoundary>
@@ -72,8 +87,8 @@ export function TenantDiskUsage() {
   )
 }
 
-/** Loads the estimate of what takes the space. It is not polled, because the server reads blocks to compute it. */
-const useContents = () => useApiState<StorageContentsData>('api/promhive/storage/contents')
+/** Loads the estimate of what takes the space. */
+const useContents = () => useApiState<StorageContentsData>('api/promhive/storage/contents', { everyMs: slowRefreshMs })
 
 function Summary({ data }: { data: StorageData }) {
   const { nowMs, isInHive, hasBucket, disk, oldestMs, retention, forecast, rules } = data
@@ -130,12 +145,8 @@ const estimateProps = (bytes: number | null) =>
   bytes === null ? { value: '–' } : { value: bytesText(bytes), suffix: 'estimated' }
 
 /** The sizes are estimated from a sample of the series. `skippedBlocks` counts blocks that were left out. */
-function LargestMetricsAndJobs({
-  contents: { metrics, jobs, sampledSeries, skippedBlocks },
-}: {
-  contents: StorageContentsData
-}) {
-  if (sampledSeries === 0 && skippedBlocks === 0) return null
+function LargestMetricsAndJobs({ contents: { metrics, jobs, skippedBlocks } }: { contents: StorageContentsData }) {
+  if (metrics.length === 0 && skippedBlocks === 0) return null
 
   const listProps = (sizes: readonly NamedBytes[]) => ({
     rows: sizes.map(({ name, bytes }) => ({ name, value: bytes })),
@@ -159,9 +170,11 @@ function LargestMetricsAndJobs({
           {...listProps(jobs)}
         />
       </div>
-      {skippedBlocks > 0 && (
-        <p class="hint small">{counted(skippedBlocks, 'block')} had just been replaced, or could not be read.</p>
-      )}
+      <p class="hint small">
+        Samples in the head count with the size that they will have in a block. Deleted samples in blocks count until
+        their space is freed.
+        {skippedBlocks > 0 && ` ${counted(skippedBlocks, 'block')} had just been replaced, or could not be read.`}
+      </p>
     </>
   )
 }

@@ -17,7 +17,7 @@ import { CopyButton } from '../../parts/copy-button.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import { ScopeLink } from '../../parts/scope-link.tsx'
 import { retentionRule } from '../../queries/metric-rules.ts'
-import { useApiState } from '../../server/load.ts'
+import type { LoadedApi } from '../../server/load.ts'
 import { countText, matches, roughly } from '../../text.ts'
 import { DropRule, SentOn } from '../explore/metric-use.tsx'
 import styles from './unused-metrics.module.css'
@@ -28,8 +28,7 @@ const totalBytes = (metrics: readonly UnusedMetric[]): number => metrics.reduce(
 const metricsText = ({ length }: readonly UnusedMetric[]): string =>
   length === 1 ? '1 metric' : `${countText(length)} metrics`
 
-export function UnusedMetrics() {
-  const loaded = useApiState<UnusedMetricsData>('api/promhive/cardinality/unused')
+export function UnusedMetrics({ loaded }: { loaded: LoadedApi<UnusedMetricsData> }) {
   const { answer } = loaded
   return (
     <section>
