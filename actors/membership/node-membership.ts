@@ -440,7 +440,7 @@ export class NodeMembership implements Membership {
 
   /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
   workShares(): ReadonlyMap<number, number> {
-    return workShares(this.table, this.#assigner.weights.targets)
+    return workShares(this.table, this.#assigner.weights.targets, this.#assigner.workingNodes.candidates)
   }
 
   promote(shard: ShardId): Promise<void> {

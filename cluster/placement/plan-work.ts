@@ -52,11 +52,17 @@ export type SlotWeights = Readonly<{ groups: readonly number[]; targets: readonl
 /**
  * Each node's fraction of the total weight, from 0 to 1. If no slot has any weight, its fraction of the slots. The
  * table's `work` has the owner of each slot.
+ * @param candidates the nodes that take work. They stand in for other owners, even while the table cannot be changed.
  */
-export function workShares({ work }: ClusterTable, weights: readonly number[]): ReadonlyMap<number, number> {
+export function workShares(
+  { work }: ClusterTable,
+  weights: readonly number[],
+  candidates: readonly number[] = work,
+): ReadonlyMap<number, number> {
   const total = weights.reduce((sum, weight) => sum + weight, 0)
   const shares = new Map<number, number>()
-  for (const [slot, node] of work.entries()) {
+  for (const [slot, owner] of work.entries()) {
+    const node = candidates.includes(owner) || candidates.length === 0 ? owner : standIn(slot, candidates)
     const slotShare = total > 0 ? (weights[slot] ?? 0) / total : 1 / work.length
     shares.set(node, (shares.get(node) ?? 0) + slotShare)
   }

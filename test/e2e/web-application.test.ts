@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { eventually, startBrowser } from '../support/browser.ts'
+import { eventually, screenshot, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -482,11 +482,21 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     expect(await other.getByRole('alert').innerText()).toMatch(
       /^No response from c\. 1 shard has no live replica.* 1 more has fewer.*\. The replicas of c are replaced in 9 min/,
     )
+    expect(await other.innerText('main')).toMatch(/Down for 1 min\s+Shards\s+2\s+Lag\s+–\s+Work\s+–/)
     await other.getByRole('button', { name: 'Under-replicated' }).click()
     await other.getByText('Shard 0').waitFor({ state: 'detached' })
     expect(await other.getByRole('list', { name: 'Shards' }).innerText()).toMatch(
       /^Shard 1\s+1 of 2 live\s+b\s+700 behind\s+c\s+down$/,
     )
+
+    // Once all shards have a live replica, and the others do its work
+    shards[2].ready.push('a')
+    Object.assign(nodes[2], { workPercent: 0 })
+    Object.assign(nodes[0], { disk: { usedBytes: 0, capacityBytes: 18e9, hasRoom: true } })
+    await eventually(() => other.innerText('main')).toMatch(
+      /No response from c\. Monitoring continues[^]*Available shards\s+3\s*of 3[^]*Disk\s+18 GB left/,
+    )
+    await screenshot(other, 'hive-node-down')
     await other.close()
   })
 

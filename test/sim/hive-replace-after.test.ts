@@ -78,6 +78,15 @@ describe('a node that is down', () => {
     expect(statusOf('c').replaceInSeconds).toBeUndefined()
   })
 
+  it('has no share of the work in the status, even while the table cannot be changed', async () => {
+    await start(['a', 'b'], { work: 'rules' })
+    world.nats.setCutOff('a', true)
+    world.crash('b')
+    await advance(90)
+    expect(world.node('a').membership.table.work).toContain(statusOf('b').number)
+    expect(status().nodes.map(({ workPercent }) => workPercent)).toEqual([100, 0])
+  })
+
   it('is replaced after ten minutes, which the status announces', async () => {
     await start(['a', 'b', 'c'])
     world.crash('c')

@@ -223,6 +223,10 @@ it('says which part of the work a node has by what the slots weigh, not by how m
   expect(percent([0, 0, 10, 10])).toEqual([[1, 50], [2, 50]]) // prettier-ignore
 })
 
+it('counts the slots of a node that takes no work for those that stand in', () => {
+  expect([...workShares({ work: [1, 1, 1, 2] }, [], [2])]).toEqual([[2, 1]])
+})
+
 it('replicas that were made while there was one zone come apart when another one joins', () => {
   const node = (number, zone) => ({ number, name: String(number), zone, address: '', state: 'member' })
   let rows = Array.from({ length: 16 }, () => ({ ready: [1, 2], learning: [] }))

@@ -58,6 +58,10 @@ export default function ClusterPage() {
   const healthyCount = countInState('healthy')
   const hasOutage = downMembers.length > 0 || unavailableCount > 0
 
+  const isWorkTakenOver =
+    downMembers.every(({ workPercent }) => workPercent === 0) && members.some(({ workPercent }) => workPercent > 0)
+  const continuesMonitoring = downMembers.length > 0 && unavailableCount === 0 && isWorkTakenOver
+
   // `machineLoss` says whether the hive would survive the loss of one machine
   const { natsServers = [], machineLoss, secretChange } = status
   const troubledNatsCount = troubledNatsServers(status).length
@@ -94,6 +98,7 @@ export default function ClusterPage() {
               ? `No response from ${downMembers.map(({ name }) => name).join(', ')}.`
               : 'Replicas are missing.'}
           </b>{' '}
+          {continuesMonitoring && 'Monitoring continues on the other nodes, which have all shards. '}
           {unavailableCount > 0 && lostShardsText(unavailableCount)}
           {underReplicatedCount > 0 && shortShardsText({ underReplicatedCount, unavailableCount }, status)}
           {downMembers.map(
@@ -128,7 +133,7 @@ export default function ClusterPage() {
             ]}
           />
         </KeyFigure>
-        <KeyFigure name="Healthy shards" value={healthyCount} suffix={`of ${shards.length}`}>
+        <KeyFigure name="Available shards" value={shards.length - unavailableCount} suffix={`of ${shards.length}`}>
           <ShareBar
             shares={[
               ['good', healthyCount],

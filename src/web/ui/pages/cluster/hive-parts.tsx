@@ -66,19 +66,26 @@ export const Nodes = ({ status, replicas }: Props) => (
                 <dd>{lagText(node.alive ? replicas.filter((replica) => replica.node === number) : [])}</dd>
                 <dt title="Share of the targets and rule groups">Work</dt>
                 <dd>
-                  <ShareBar shares={[['plain', workPercent]]} total={100} /> <span>{workPercent} %</span>
+                  {node.alive ? (
+                    <>
+                      <ShareBar shares={[['plain', workPercent]]} total={100} /> <span>{workPercent} %</span>
+                    </>
+                  ) : (
+                    '–'
+                  )}
                 </dd>
                 {disk !== undefined && (
                   <>
-                    <dt>Disk</dt>
+                    <dt title="Room for replicas, within the free space and the size limit">Disk</dt>
                     <dd>
                       <ShareBar
                         shares={[[disk.hasRoom ? 'plain' : 'warning', disk.usedBytes]]}
                         total={disk.capacityBytes}
                       />
+                      {/* `usedBytes` lacks the log and the open chunks, which are all that a new hive has */}
                       <span>
-                        {bytesText(disk.usedBytes)} of {bytesText(disk.capacityBytes)}
-                        {!disk.hasRoom && ', full'}
+                        {bytesText(Math.max(0, disk.capacityBytes - disk.usedBytes))} left
+                        {!disk.hasRoom && ', too little for a replica'}
                       </span>
                     </dd>
                   </>
