@@ -28,8 +28,12 @@ export type QueryOfServer = Readonly<{
   query: string
   startedAt: string
   tookMs: number
-  /** '' if this server ran the query itself, for example for a rule. */
+  /** The client's address; '' if this server ran the query itself, for example for a rule. */
   client: string
+  /** The name of the client's user or token; '' if it has none. */
+  user: string
+  /** The evaluated times. `stepMs` is 0 for an instant query. */
+  range: Readonly<{ startMs: number; endMs: number; stepMs: number }>
 }>
 export type QueriesOfServer = Readonly<{
   running: readonly QueryOfServer[]

@@ -138,7 +138,17 @@ export class FakeBackend implements ApiBackend {
   readonly queries: ApiBackend['queries'] = {
     lookbackMs: 300_000,
     known: () => ({
-      running: [{ id: 7, query: 'up', startedMs: fakeNowMs - 1500, tookMs: 1500, client: '::1' }],
+      running: [
+        {
+          id: 7,
+          query: 'up',
+          startedMs: fakeNowMs - 1500,
+          tookMs: 1500,
+          client: '::1',
+          user: 'kim',
+          range: { startMs: 0, endMs: 0, stepMs: 0 },
+        },
+      ],
       slowest: [],
     }),
     stop: (id) => id === 7,

@@ -329,7 +329,11 @@ export class QueryService {
     if (signal.aborted) onDisconnect()
     else signal.addEventListener('abort', onDisconnect, { once: true })
 
-    const id = this.running.enter(request.query, clientIP, clock.nowMs(), cancel)
+    const { query, startMs, endMs, stepMs } = request
+    const caller = requester?.caller
+    const user = caller?.kind === 'user' || caller?.kind === 'token' ? caller.name : ''
+    const range = { startMs, endMs, stepMs }
+    const id = this.running.enter({ query, range, startedMs: clock.nowMs(), client: clientIP, user }, cancel)
     try {
       return await this.#run<T>(
         { ...request, partialResponse, isStreamed },

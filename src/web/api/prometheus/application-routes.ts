@@ -204,12 +204,14 @@ async function dashboardsWithData(
   return [...metricDashboards, ...jobDashboards]
 }
 
-const queryData = ({ id, query, startedMs, tookMs, client }: KnownQuery): QueryOfServer => ({
+const queryData = ({ id, query, startedMs, tookMs, client, user, range }: KnownQuery): QueryOfServer => ({
   id,
   query,
   startedAt: timeText(startedMs),
   tookMs,
   client,
+  user,
+  range,
 })
 
 function silencedPendingAlerts(groups: readonly RuleGroupStatus[], backend: ApiBackend): SilencedPendingAlert[] {

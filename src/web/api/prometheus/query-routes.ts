@@ -1,7 +1,7 @@
 // The routes that take a PromQL expression: instant and range queries, cost estimates, exemplars, formatting, parsing
 // and query plans. The file first declares what they need from the backend. Errors have Prometheus' messages.
 import type { QueryPlan } from '../../../../protocols/http/query-plan.ts'
-import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
+import type { QueryOfServer, QueryParts } from '../../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
@@ -173,7 +173,7 @@ export interface QueryBackend {
   readonly lookbackMs: number
 }
 
-export type KnownQuery = Readonly<{ id: number; query: string; startedMs: number; tookMs: number; client: string }>
+export type KnownQuery = Omit<QueryOfServer, 'startedAt'> & Readonly<{ startedMs: number }>
 
 export type SeriesExemplars = Readonly<{
   seriesLabels: Labels

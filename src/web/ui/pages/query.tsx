@@ -1,15 +1,17 @@
 // /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab,
 // g0.range_input, g0.end_input …; a panel with several expressions repeats g0.expr.
 import { Link, Plus } from 'lucide'
+import { useRef } from 'preact/hooks'
 import { largest } from '../../../core/base/extremes.ts'
 import { go, useAddress } from '../navigation/address.ts'
 import { useLaterIf } from '../navigation/later.ts'
 import { Panel } from './query/query-panel.tsx'
-import { defaultRange, fixedRange, rangeValues, readRange, type PanelValues } from './query/query-range.ts'
+import { defaultRange, fixedValues, rangeValues, readRange, type PanelValues, type Times } from './query/query-range.ts'
 import { Button } from '../design/button.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { CopyButton } from '../parts/copy-button.tsx'
 import { nowMs } from '../server/clock.ts'
+import { resolveRange } from '../time/range.ts'
 
 const navigations = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
 const wasRedirected = navigations.some(({ redirectCount }) => redirectCount > 0)
@@ -59,6 +61,8 @@ export default function QueryPage() {
     )
     go('query', next)
   }
+  /** By panel: the times of the results that it shows; null if it has none. */
+  const shownTimes = useRef(new Map<number, Times | null>()).current
   const lastPanel = largest(panels)
   const addPanel = (): void => {
     const range = rangeIn(parameters, lastPanel) ?? defaultRange
@@ -71,7 +75,7 @@ export default function QueryPage() {
         <CopyButton
           icon={Link}
           title="A link with the absolute time range"
-          text={() => sharedLink(panels)}
+          text={() => sharedLink(panels, shownTimes)}
           children="Copy link"
         />
       </PageHeader>
@@ -82,6 +86,7 @@ export default function QueryPage() {
           parameters={parameters}
           prefix={`g${panel}.`}
           set={(values, replace) => updatePanel(panel, values, replace)}
+          reportTimes={(times) => shownTimes.set(panel, times)}
           remove={panels.length > 1 ? () => removePanel(panel) : null}
         />
       ))}
@@ -92,13 +97,12 @@ export default function QueryPage() {
   )
 }
 
-/** The URL with the displayed time, because `now` would change until someone opens it. */
-function sharedLink(panels: readonly number[]): string {
+/** The URL with the times of the results, because `now` would change until someone opens it. */
+function sharedLink(panels: readonly number[], shownTimes: ReadonlyMap<number, Times | null>): string {
   const url = new URL(location.href)
-  const now = nowMs()
   for (const panel of panels) {
     const range = rangeIn(url.searchParams, panel) ?? defaultRange
-    writePanel(url.searchParams, panel, rangeValues(fixedRange(range, now), now))
+    writePanel(url.searchParams, panel, fixedValues(shownTimes.get(panel) ?? resolveRange(range, nowMs())))
   }
   return url.href
 }

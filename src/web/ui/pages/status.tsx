@@ -19,7 +19,8 @@ import { may } from '../server/caller.ts'
 import { nowMs } from '../server/clock.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { agoText, clockText, durationText, queryLink, roughly, timeText } from '../text.ts'
+import { agoText, clockText, durationText, roughly, timeText } from '../text.ts'
+import { linkToQuery } from './query/query-range.ts'
 import { QueryCosts } from './status/query-costs.tsx'
 import { QueryText } from './status/query-text.tsx'
 import styles from './status/server-queries.module.css'
@@ -117,14 +118,16 @@ const QueryList = ({
   stop,
 }: Readonly<{ queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }>) => (
   <List class={styles.queries}>
-    {queries.map(({ id, query, startedAt, tookMs, client }) => (
+    {queries.map(({ id, query, startedAt, tookMs, client, user, range }) => (
       <li key={id}>
         <b class="number">{durationText(tookMs)}</b>
-        <a href={queryLink(query)}>
+        <a href={linkToQuery(query, range)}>
           <QueryText query={query} />
         </a>
         <span class={styles.origin}>
-          <span class="name">{client}</span>
+          <span class="name">
+            {user !== '' && <b>{user}</b>} {client}
+          </span>
           <time dateTime={startedAt}>{clockText(startedAt)}</time>
           {stop !== null && (
             <Button kind="danger" isSmall icon={CircleStop} onClick={() => stop(id)}>

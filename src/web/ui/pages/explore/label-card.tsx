@@ -22,6 +22,7 @@ type Vector = Readonly<{
 }>
 
 const valuesMax = 8
+const countedValuesMax = 1000
 const valueLengthMax = 200
 const graphHeightPx = 160
 
@@ -54,27 +55,37 @@ export function LabelCard({
   const { answer } = useApi<Vector>('api/v1/query', {
     parameters: {
       query: `sort_desc(count by (${quotedName}) (${selectorOf(metric, filters)}))`,
-      limit: '1000',
+      limit: String(countedValuesMax),
       time: endMs === null ? [] : String(endMs / 1000),
+    },
+  })
+  // The query above finds only the series at the end of the range. The index also has those that have ended before
+  const inRange = useApi<readonly string[]>(`api/v1/label/${encodeURIComponent(name)}/values`, {
+    parameters: {
+      'match[]': selectorOf(metric, filters),
+      start: String(range.startMs / 1000),
+      end: String(range.endMs / 1000),
+      limit: String(countedValuesMax),
     },
   })
   const [hoveredIndex, setHoveredIndex] = useState<number | null>(null)
 
-  // A sample for each value of the label, with the number of series that have this value
-  const seriesCounts = answer?.data.result ?? []
-  const values = seriesCounts.slice(0, valuesMax).map((series) => series.metric[name] ?? '')
-  const counts = seriesCounts.slice(0, valuesMax).map(({ value: [, count] }) => Number(count))
+  // For each value of the label, the number of series that have it at the end of the range
+  const seriesCounts = new Map(answer?.data.result.map(({ metric, value }) => [metric[name] ?? '', Number(value[1])]))
+  if (answer !== null)
+    for (const value of inRange.answer?.data ?? []) seriesCounts.set(value, seriesCounts.get(value) ?? 0)
+  const values = [...seriesCounts.keys()].slice(0, valuesMax)
   // A matcher for the listed values, so that the graph's query reads no others
   const listedValuesMatcher = { name, value: values.map(escapedRegex).join('|'), isRegex: true, isEqual: true }
-  const graphFilters = seriesCounts.length > valuesMax ? [...filters, listedValuesMatcher] : filters
+  const graphFilters = seriesCounts.size > valuesMax ? [...filters, listedValuesMatcher] : filters
   const expr = expressionOf(metric, graphFilters, name, quantile)
-  const hasGraph = seriesCounts.length > 1
+  const hasGraph = seriesCounts.size > 1
   return (
     <section class={styles.card}>
       <header>
         <h2 class="name">{name}</h2>
         <span class="quiet small">
-          {answer !== null && `${countText(seriesCounts.length)} ${seriesCounts.length === 1 ? 'value' : 'values'}`}
+          {answer !== null && `${countText(seriesCounts.size)} ${seriesCounts.size === 1 ? 'value' : 'values'}`}
         </span>
         {hasGraph && (
           <Button
@@ -103,17 +114,18 @@ export function LabelCard({
             onMouseLeave={() => setHoveredIndex(null)}
           >
             {hasGraph && <i style={{ background: colorOf(i) }} />}
-            <span>{valueName(value)}</span> <small>({countText(counts[i]!)} series)</small>
+            <span>{valueName(value)}</span> <small>({seriesText(seriesCounts.get(value)!)})</small>
           </Button>
         ))}
       </div>
-      {seriesCounts.length > valuesMax && (
-        <p class="quiet small">{countText(seriesCounts.length - valuesMax)} more: group by this label to see them.</p>
+      {seriesCounts.size > valuesMax && (
+        <p class="quiet small">{countText(seriesCounts.size - valuesMax)} more: group by this label to see them.</p>
       )}
     </section>
   )
 }
 
+const seriesText = (count: number): string => (count === 0 ? 'ended' : `${countText(count)} series`)
 const valueName = (value: string): string => value.slice(0, valueLengthMax) || '(none)'
 
 type GraphProps = Readonly<{
@@ -146,7 +158,7 @@ function LabelGraph({ name, values, expr, range, hoveredIndex }: GraphProps) {
     )
   }, [answer, JSON.stringify(values)])
   return (
-    <figure ref={place} style={{ minHeight: graphHeightPx }}>
+    <figure ref={place} style={{ minHeight: `${graphHeightPx}px` }}>
       {Plot !== null && answer !== null && (
         <Plot
           {...{ data, startMs, endMs, zoom, unit }}

@@ -92,12 +92,16 @@ async function runExpression(
     )
   }
 
+  // Without a time in the request, the server has chosen it. The result of a scalar or a string is `[time, value]`
+  const evaluatedSeconds = isSeries ? (series[0]?.value ?? series[0]?.histogram)?.[0] : Number(data.result[0])
+  const evaluatedMs = isRange || evaluatedSeconds === undefined ? range.endMs : Math.round(evaluatedSeconds * 1000)
+
   return {
     ...range,
+    ...(!isRange && { endMs: evaluatedMs, rangeStartMs: evaluatedMs - rangeMs }),
     agoMs,
     expr,
     series,
-    // The result of a scalar or a string is `[time, value]`
     scalar: isSeries ? null : String(data.result[1]),
     infos,
     tookMs,

@@ -4,7 +4,7 @@
 // texts in the editors. Running a query writes `typed` into the URL.
 import { ChartLine, CircleStop, ListTree, Play, Table2, X } from 'lucide'
 import type { ComponentProps } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { largest } from '../../../../core/base/extremes.ts'
 import { callApi, messageOf } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
@@ -26,7 +26,7 @@ import { Actions } from './query-actions.tsx'
 import { useQueries, type QueryRequest } from './query-answers.ts'
 import type { ExplainProps } from './query-explain.tsx'
 import { GraphOptions, isStackedIn, lowestOf } from './query-options.tsx'
-import { defaultRange, queriedTimes, rangeValues, readRange, type PanelValues } from './query-range.ts'
+import { defaultRange, queriedTimes, rangeValues, readRange, type PanelValues, type Times } from './query-range.ts'
 import { Start } from './query-start.tsx'
 import type { DashboardVariables } from './query-variables.tsx'
 import { Results } from './query-results.tsx'
@@ -51,6 +51,8 @@ type PanelProps = {
   prefix: string
   /** Writes parameters of this panel. With `replace`, the browser's history gets no new entry. */
   set: (values: PanelValues, replace?: boolean) => void
+  /** Is told the times of the results in view; null if there are none for the present request. */
+  reportTimes: (times: Times | null) => void
   /** Removes the panel; null if it cannot be removed. */
   remove: (() => void) | null
 }
@@ -71,7 +73,7 @@ async function formatQuery(query: string): Promise<string> {
   return data
 }
 
-export function Panel({ parameters, prefix, set, remove }: PanelProps) {
+export function Panel({ parameters, prefix, set, reportTimes, remove }: PanelProps) {
   const read = (name: string): string => parameters.get(prefix + name) ?? ''
   const exprsInUrl = parameters.getAll(`${prefix}expr`)
   // A panel always has at least one editor
@@ -114,6 +116,11 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
   const hasSucceeded = isAnswered && queries.problems.length === 0 && tab !== 'explain'
   const resultSummary = hasSucceeded ? answeredText(queries) : ''
+  const shownAnswer = queries.isPrevious ? undefined : queries.answers[0]
+  useLayoutEffect(() => {
+    reportTimes(shownAnswer === undefined ? null : { startMs: shownAnswer.rangeStartMs, endMs: shownAnswer.endMs })
+  }, [shownAnswer])
+  const isEdited = !isEmpty && typed.some((text, i) => text.trim() !== exprs[i]?.trim())
 
   /** Changed expressions run by being written into the URL. Unchanged ones must be requested again explicitly. */
   const run = (): void => {
@@ -180,11 +187,12 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
         {tab === 'graph' && <GraphOptions read={read} set={set} />}
       </div>
       <Problem text={formatError} />
+      {isEdited && <Previous what="expression's results. Run the new one to replace them" />}
       {queries.problems.length > 0 && <Variables {...request} set={(expr) => set({ expr, tab })} />}
       {queries.problems.map((text) => (
         <Problem key={text} text={text.replace(/^invalid parameter "query": /, '')} />
       ))}
-      {queries.isPrevious && <Previous what="results" />}
+      {queries.isPrevious && !isEdited && <Previous what="results" />}
       {tab === 'explain' ? (
         <LazyExplain exprs={exprs} timeMs={request.endMs} range={dashboardRange} />
       ) : (

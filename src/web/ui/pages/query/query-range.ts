@@ -1,10 +1,13 @@
 // The time range of a panel in its parameters. Prometheus has a length and an end, `range_input` and `end_input`. They
 // cannot express a range such as Today, which therefore has `from` and `to` as well.
+import { queryLink } from '../../text.ts'
 import { rangeBetween, rangeOfLength, resolveRange, type TimeRange } from '../../time/range.ts'
 import { durationOf, inputTime } from '../../time/times.ts'
 
 /** Lists are repeated parameters; null removes a parameter. */
 export type PanelValues = Readonly<Record<string, string | readonly string[] | null>>
+
+export type Times = Readonly<{ startMs: number; endMs: number }>
 
 export const defaultRange: TimeRange = { from: 'now-1h', to: 'now' }
 
@@ -37,7 +40,22 @@ function endsOf(range: TimeRange, nowMs: number): readonly [startMs: number, end
   return [startMs - (startMs % 1000), endMs - (endMs % 1000)]
 }
 
-export const fixedRange = (range: TimeRange, nowMs: number): TimeRange => rangeBetween(...endsOf(range, nowMs))
+/** The parameters for fixed times. The end keeps its milliseconds, which decide the result of an instant query. */
+export function fixedValues({ startMs, endMs }: Times): PanelValues {
+  const fraction = endMs % 1000 === 0 ? '' : new Date(endMs).toISOString().slice(-'.000Z'.length, -'Z'.length)
+  return { ...rangeValues(rangeBetween(startMs, endMs), endMs), end_input: inputTime(endMs) + fraction }
+}
+
+/** The query page with a query as the server has evaluated it. A `stepMs` of 0 is an instant query. */
+export function linkToQuery(expr: string, { stepMs, ...times }: Times & Readonly<{ stepMs: number }>): string {
+  const { range_input: length, end_input: end } = fixedValues(times)
+  const parameters = new URLSearchParams({ 'g0.end_input': String(end) })
+  if (stepMs > 0) {
+    parameters.set('g0.range_input', String(length))
+    parameters.set('g0.step_input', String(stepMs / 1000))
+  }
+  return `${queryLink(expr, stepMs > 0 ? 'graph' : 'table')}&${parameters.toString()}`
+}
 
 /** The parameters for a range. `moment_input` is an older name for the end, which is removed. */
 export function rangeValues(range: TimeRange, nowMs: number): PanelValues {
@@ -64,5 +82,6 @@ export function queriedTimes(
 ): Readonly<{ rangeMs: number; endMs: number | null }> {
   const [startMs, endMs] = endsOf(range, nowMs)
   const followsClock = isGraph ? relativeLength(range) !== undefined : range.to === 'now'
-  return { rangeMs: endMs - startMs, endMs: followsClock ? null : endMs }
+  if (followsClock) return { rangeMs: endMs - startMs, endMs: null }
+  return { rangeMs: endMs - startMs, endMs: isGraph ? endMs : resolveRange(range, nowMs).endMs }
 }
