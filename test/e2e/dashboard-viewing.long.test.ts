@@ -165,7 +165,7 @@ describe.skipIf(missing !== '')(
         page.getByRole('button', { name: 'Download CSV' }).click(),
       ])
       expect(readFileSync(await file.path(), 'utf8')).toMatch(
-        /^"Time","cart","checkout","search"\r\n"\d{4}-.*Z","[-\d.]+",/,
+        /^\uFEFF"Time","cart","checkout","search"\r\n"\d{4}-\d\d-\d\d [\d:]+","[-\d.]+",/,
       )
     })
 

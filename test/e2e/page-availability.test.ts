@@ -75,7 +75,7 @@ describe.skipIf(missing !== '')(`availability in the browser ${missing}`, () => 
     const flags = Object.entries({ ...period, url: server.url, output: 'csv' }).map((pair) => `--${pair.join('=')}`)
     const printed = execFileSync(node, [program, 'report', ...flags], { encoding: 'utf8', stdio: 'pipe' })
     expect(printed).toContain('99.965')
-    expect(readFileSync(await download.path(), 'utf8')).toBe(printed)
+    expect(readFileSync(await download.path(), 'utf8')).toBe(`\uFEFF${printed}`)
   })
 
   it('has the same figure on the dashboard', async () => {

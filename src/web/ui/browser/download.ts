@@ -3,9 +3,12 @@
 /** Gives the browser time to begin the download before the data is released. */
 const releaseDelayMs = 1000
 
+/** Without it, Excel reads CSV in the system's legacy encoding. */
+const byteOrderMark = '\uFEFF'
+
 export function download(text: string, type: string, name: string): void {
   const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob([text], { type }))
+  link.href = URL.createObjectURL(new Blob(type === 'text/csv' ? [byteOrderMark, text] : [text], { type }))
   link.download = name
   link.click()
   setTimeout(() => URL.revokeObjectURL(link.href), releaseDelayMs)

@@ -141,11 +141,17 @@ function numericIfUnit(value: Cell, { unit = 'string' }: FieldData): Cell {
   return Number.isNaN(Number(value)) ? value : Number(value)
 }
 
+/** The text to which the field maps a value; null if there is none. */
+export function mappedText(value: Cell, { mappings = [] }: FieldData): string | null {
+  const mapping = mappingFor(value, mappings)
+  if (!mapping?.text) return null
+  return mapping.kind === 'regex' ? replacedBy(mapping.match, String(value), mapping.text) : mapping.text
+}
+
 /** The text of a value: mapped, or with its unit. */
 export function valueText(value: Cell, display: FieldData, kind: Field['kind'] = 'number'): string {
-  const mapping = mappingFor(value, display.mappings ?? [])
-  if (mapping?.text)
-    return mapping.kind === 'regex' ? replacedBy(mapping.match, String(value), mapping.text) : mapping.text
+  const mapped = mappedText(value, display)
+  if (mapped !== null) return mapped
 
   const amount = numericIfUnit(value, display)
   if (amount === null) return display.noValue ?? 'No data'

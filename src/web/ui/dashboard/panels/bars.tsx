@@ -63,8 +63,9 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
   )
 }
 
-export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProps) {
+export default function BarsPanel({ panel, answer, linking, widthPx, noteDrawn }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
+  noteDrawn({ kind: 'singles', singles })
   const isUpright = panel.options.orientation === 'vertical' && singles.length * uprightPxMin <= widthPx
 
   // The only bar needs no name, unless the dashboard gives it one
@@ -77,7 +78,7 @@ export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProp
 const bucketCount = 20
 
 /** Counts the values of all series in buckets of equal width. */
-export function HistogramPanel({ panel, answer }: PanelProps) {
+export function HistogramPanel({ panel, answer, noteDrawn }: PanelProps) {
   const colors = usePageColors()
   const items = answer.items.filter(({ field }) => field.kind === 'number')
   const values = items.flatMap(({ field }) =>
@@ -99,6 +100,10 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
 
   const { unit, decimals } = firstItem.display
   const boundText = (i: number): string => withUnit(Math.min(max, min + i * bucketWidth), unit, decimals)
+  const bucketName = (i: number): string => `${boundText(i)} – ${boundText(i + 1)}`
+  const countItem = { ...firstItem, display: {} }
+  noteDrawn({ kind: 'singles', singles: counts.map((value, i) => ({ name: bucketName(i), value, item: countItem })) })
+
   // The axis is labelled at its start, middle and end
   const axisLabels = new Set([0, 0.5, 1].map((share) => boundText(share * counts.length)))
   const largestCount = largest(counts)
@@ -107,7 +112,7 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
     <div class={styles.histogram}>
       <div>
         {counts.map((count, i) => {
-          const label = `${boundText(i)} – ${boundText(i + 1)}: ${count} values`
+          const label = `${bucketName(i)}: ${count} values`
           return (
             <span key={i} role="img" aria-label={label} title={label} data-value>
               <i style={{ height: `${(count / largestCount) * 100}%`, background: barColor }} />

@@ -28,10 +28,11 @@ const phoneCells = { columns: 3, height: 88 }
 const valueLengthMin = 5
 const tooltipLengthMax = 1000
 
-export default function GaugePanel({ panel, answer, linking }: PanelProps) {
+export default function GaugePanel({ panel, answer, linking, noteDrawn }: PanelProps) {
   const colors = usePageColors()
   const { ref, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
+  noteDrawn({ kind: 'singles', singles })
   const largestByUnit = scaleEndsOf(singles)
 
   const cell = layOutCompactCells(size, singles.length, gaugeAspect, cellSizeMin)

@@ -19,7 +19,7 @@ import type { Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
-import { valueText } from '../fields.ts'
+import { valueText, type Item } from '../fields.ts'
 
 /** What is under the pointer. `nearestLine` is an index, or null if no line is near. */
 type Pointed = Readonly<{ timeIndex: number; nearestLine: number | null; pointer: Pointer }>
@@ -27,7 +27,7 @@ type Pointed = Readonly<{ timeIndex: number; nearestLine: number | null; pointer
 /** The share of a step's width that a bar takes, given the number of steps. */
 const barShareOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
 
-export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
+export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx, noteDrawn }: PanelProps) {
   const colors = usePageColors()
   const container = useRef<HTMLDivElement>(null)
   const plotRef = useRef<uPlot | null>(null)
@@ -44,6 +44,11 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
   const { times, lines } = drawn
   // A click in the legend shows one line alone. `soloIndex` is its index, or null
   const { soloIndex, toggleSolo } = useSoloLine(lines)
+  if (soloIndex !== null) {
+    const solo = lines[soloIndex]!.item
+    const isTimeOfSolo = ({ frame, field }: Item): boolean => frame === solo.frame && field.kind === 'time'
+    noteDrawn({ kind: 'series', items: [...answer.items.filter(isTimeOfSolo), solo] })
+  }
 
   // Creates a new plot whenever data, range or colours change
   useEffect(() => {

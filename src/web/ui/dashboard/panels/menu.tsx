@@ -8,7 +8,7 @@ import { download } from '../../browser/download.ts'
 import { MenuItem, MenuItems, MenuRule } from '../../design/menu.tsx'
 import { Popover } from '../../design/popover.tsx'
 import { queryLink } from '../../text.ts'
-import { csvOf } from '../csv.ts'
+import { csvOf, type Drawn } from '../csv.ts'
 import type { Shown } from '../queries.ts'
 import { followed, type Row } from '../links.ts'
 import { CopyLink } from '../menus.tsx'
@@ -21,6 +21,8 @@ type MenuProps = Readonly<{
   title: string
   /** The requests and results of the panel's queries. Null until they have loaded. */
   answer: PanelAnswer | null
+  /** Returns what the panel shows of that answer. */
+  drawn: () => Drawn
   panel: PanelData
   linking: Linking
   /** The panel's time range. */
@@ -38,7 +40,7 @@ const tooltipLengthMax = 500
 const urlLengthMax = 60
 const nameLengthMax = 200
 
-export function PanelMenu({ title, answer, panel, linking, shown, link, maximize, close }: MenuProps) {
+export function PanelMenu({ title, answer, drawn, panel, linking, shown, link, maximize, close }: MenuProps) {
   const exprs = [...new Set((answer?.requests ?? []).map(({ expr }) => expr.trim()))]
   const items = answer?.items ?? []
   /** The letter of the first query that has this expression. */
@@ -73,7 +75,7 @@ export function PanelMenu({ title, answer, panel, linking, shown, link, maximize
       {items.length > 0 && (
         <MenuItem
           icon={Download}
-          onClick={() => (download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`), close())}
+          onClick={() => (download(csvOf(drawn()), 'text/csv', `${title || 'panel'}.csv`), close())}
         >
           Download CSV
         </MenuItem>

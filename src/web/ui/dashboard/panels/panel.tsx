@@ -11,6 +11,7 @@ import { classes } from '../../design/classes.ts'
 import { Dropdown } from '../../design/popover.tsx'
 import { State } from '../../design/state.tsx'
 import { clockText, timeText } from '../../text.ts'
+import type { Drawn } from '../csv.ts'
 import { later } from '../later.tsx'
 import type { LinkChoice, Linking } from './data-links.tsx'
 import { Message } from './message.tsx'
@@ -129,6 +130,9 @@ export function Panel(props: Props) {
   const pageMarks = marksFor(marks, answer?.requests ?? [], panel.kind)
   const allMarks = useMarksOfPanel(annotations, props.posted, panel.id, pageMarks.marks)
 
+  const drawn = useRef<Drawn>({ kind: 'series', items: [] })
+  drawn.current = { kind: 'series', items: answer?.items ?? [] }
+
   const missingDataWarnings = answer?.gaps ?? []
   const hasHeaderButtons = isAlone || Boolean(props.tools) || missingDataWarnings.length > 0
   const needsHeader = title.trim() !== '' || hasHeaderButtons
@@ -162,6 +166,7 @@ export function Panel(props: Props) {
           time={time}
           linking={linking}
           widthPx={widthPx}
+          noteDrawn={(next) => (drawn.current = next)}
         />
       </LoadBoundary>
     )
@@ -211,6 +216,7 @@ export function Panel(props: Props) {
             <PanelMenu
               title={title}
               answer={answer}
+              drawn={() => drawn.current}
               panel={panel}
               linking={linking}
               shown={panelRange}

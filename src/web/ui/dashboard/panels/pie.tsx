@@ -16,7 +16,7 @@ const almostFullCircle = 0.9999
 const nameLengthMax = 200
 const tooltipLengthMax = 1000
 
-export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps) {
+export default function PiePanel({ panel, answer, linking, widthPx, noteDrawn }: PanelProps) {
   const colors = usePageColors()
   // One value for each series or table row. `count` and `total` include those that are too many to show
   const { singles, count, total } = singlesOf(panel, answer.frames)
@@ -29,6 +29,7 @@ export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps
   const { sliceOrder } = panel.options
   if (sliceOrder === 'asc') slices.sort((a, b) => a.value - b.value)
   if (sliceOrder === 'desc') slices.sort((a, b) => b.value - a.value)
+  noteDrawn({ kind: 'singles', singles: slices })
 
   const holeRadius = panel.options.isDonut === true ? donutHoleRadius : 0
   /** The share of the circle that the previous slices have taken. */

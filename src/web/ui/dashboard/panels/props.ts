@@ -1,5 +1,6 @@
 // The properties that all kinds of panels get.
 import type { PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
+import type { Drawn } from '../csv.ts'
 import type { Mark } from '../marks.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Linking } from './data-links.tsx'
@@ -23,4 +24,6 @@ export type PanelProps = Readonly<{
   /** Opens the data links of a value. */
   linking: Linking
   widthPx: number
+  /** Is called during rendering by a panel that does not simply draw all series, so that its CSV has the same. */
+  noteDrawn: (drawn: Drawn) => void
 }>

@@ -40,10 +40,11 @@ const valueLengthMax = 300
 const nameLengthMax = 200
 const tooltipLengthMax = 1000
 
-export default function StatPanel({ panel, answer, linking }: PanelProps) {
+export default function StatPanel({ panel, answer, linking, noteDrawn }: PanelProps) {
   const colors = usePageColors()
   const { ref, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
+  noteDrawn({ kind: 'singles', singles })
   const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto', showsChange = false } = panel.options
   const isFilled = colorMode.startsWith('background')
 

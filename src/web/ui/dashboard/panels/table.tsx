@@ -78,7 +78,7 @@ function asTables({ transformations }: PanelData, frames: readonly Frame[]): rea
   }))
 }
 
-export default function TablePanel({ panel, answer, linking }: PanelProps) {
+export default function TablePanel({ panel, answer, linking, noteDrawn }: PanelProps) {
   const tables = useMemo(() => asTables(panel, answer.frames), [answer])
   const [chosen, choose] = useState(panel.options.tableIndex ?? 0)
   const table = tables[Math.min(chosen, tables.length - 1)]
@@ -127,6 +127,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
     }
     return sortedRows.filter((row) => filteredColumns.every((item) => passesFilter(item, row)))
   }, [sortedRows, filters, visibleColumns])
+  noteDrawn({ kind: 'table', columns: visibleColumns, rows: visibleRows })
 
   const cellLinks = (row: number, item: Item): LinkChoice =>
     dataLinksFor(item, item.field.values[row], {

@@ -1,5 +1,5 @@
-// The data of panels as CSV.
-import { expect, it } from 'vitest'
+// What panels show, as CSV.
+import { afterEach, expect, it, vi } from 'vitest'
 import { csvOf } from '../../../../../src/web/ui/dashboard/csv.ts'
 import { itemsOf } from '../../../../../src/web/ui/dashboard/fields.ts'
 
@@ -8,24 +8,45 @@ const series = (legend, times, values) => ({
   ref: 'A',
   fields: [field('Time', 'time', times), field('Value', 'number', values, legend)],
 })
-const csv = (...frames) => csvOf(itemsOf({ field: { unit: 'bytes' }, overrides: [] }, frames)).split('\r\n')
+const mappings = [{ kind: 'value', match: '0', from: null, to: null, text: 'Empty', color: '' }]
+const itemsIn = (...frames) => itemsOf({ kind: 'table', field: { unit: 'bytes', mappings }, overrides: [] }, frames)
+const linesOf = (drawn, zone = 'utc') => {
+  vi.stubGlobal('location', { search: `?timezone=${zone}` })
+  return csvOf(drawn).split('\r\n').slice(0, -1)
+}
+afterEach(() => vi.unstubAllGlobals())
 
-it('joins series by time, with exact numbers', () => {
-  expect(csv(series('a', [0, 1000], [1234.5678, null]), series('b "x"', [1000, 2000], [-2, NaN]))).toEqual([
+it('joins series by time, with exact numbers and mapped values', () => {
+  const items = itemsIn(series('a', [0, 1000, 2500], [1234.5678, null, 0]), series('b "x"', [1000, 2500], [-2, NaN]))
+  expect(linesOf({ kind: 'series', items })).toEqual([
     '"Time","a","b ""x"""',
-    '"1970-01-01T00:00:00.000Z","1234.5678",""',
-    '"1970-01-01T00:00:01.000Z","","-2"',
-    '"1970-01-01T00:00:02.000Z","","NaN"',
-    '',
+    '"1970-01-01 00:00:00","1234.5678",""',
+    '"1970-01-01 00:00:01","","-2"',
+    '"1970-01-01 00:00:02.500","Empty","NaN"',
   ])
 })
 
-it('writes a table as it is, except for formulas', () => {
-  const table = { ref: 'A', fields: [field('pod', 'string', ['=1+1', 'b']), field('Value', 'number', [1, 2])] }
-  expect(csv(table)).toEqual(['"pod","Value"', `"'=1+1","1"`, '"b","2"', ''])
+it("has the times in the page's zone", () => {
+  const items = itemsIn(series('a', [Date.UTC(2026, 2, 31, 20)], [1]))
+  expect(linesOf({ kind: 'series', items }, 'Asia/Tokyo')[1]).toBe('"2026-04-01 05:00:00","1"')
+})
+
+it('writes the chosen rows of a table as they are shown, except for formulas, and adds the exact numbers', () => {
+  const fields = [field('pod', 'string', ['=1+1', 'b', 'c']), field('Value', 'number', [2050, 5, 0])]
+  expect(linesOf({ kind: 'table', columns: itemsIn({ ref: 'A', fields }), rows: [2, 0] })).toEqual([
+    '"pod","Value","Value (exact)"',
+    '"c","Empty","0"',
+    `"'=1+1","2 KiB","2050"`,
+  ])
+})
+
+it('adds no column for numbers that are shown exactly', () => {
+  const [, item] = itemsOf({ field: {}, overrides: [] }, [series('a', [0], [7])])
+  expect(linesOf({ kind: 'singles', singles: [{ name: 'a', value: 7, item }] })).toEqual(['"Name","Value"', '"a","7"'])
 })
 
 it('leaves out hidden columns', () => {
   const overrides = [{ matcher: 'byName', match: ['Time'], field: { isHidden: true } }]
-  expect(csvOf(itemsOf({ field: {}, overrides }, [series('a', [0], [1])]))).toBe('"a"\r\n"1"\r\n')
+  const items = itemsOf({ field: {}, overrides }, [series('a', [0], [1])])
+  expect(linesOf({ kind: 'series', items })).toEqual(['"a"', '"1"'])
 })
