@@ -15,6 +15,8 @@ export type Version = Readonly<{
   /** Whether it was found in the file, and not saved through the server. */
   isFromFile: boolean
   timeMs: number
+  /** For a deletion: the file that it has removed, unless that had the usual path. Never set in a hive. */
+  path?: string | undefined
 }>
 
 export type DocumentDigests = readonly (readonly [uid: string, digest: string])[]

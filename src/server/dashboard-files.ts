@@ -48,13 +48,13 @@ export function savedFiles(directory: string): DashboardFiles {
   }
 }
 
-/** Why a dashboard cannot be saved to this file, or below `rootPath`; null if it can. */
+/** Why a dashboard cannot be saved to this file, or into this directory; null if it can. */
 function whyReadOnly(directory: string, path: string): string | null {
   try {
     const file = join(realpathSync(directory), path)
     if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
     accessSync(file, constants.W_OK)
-    if (path === rootPath) return null
+    if (statSync(file).isDirectory()) return null
 
     accessSync(dirname(file), constants.W_OK)
     // Saving would replace the invalid bytes

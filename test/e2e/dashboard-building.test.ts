@@ -143,7 +143,6 @@ describe.skipIf(missing !== '')(
       await addPanel('queue_bytes')
       await button('queue', group('Group by')).click()
       await button('Table', group('Visualization')).click()
-      await page.getByRole('checkbox', { name: 'Show Time' }).click()
 
       const file = await saved()
       await screenshot(page, 'building-saved')
@@ -226,7 +225,12 @@ describe.skipIf(missing !== '')(
           transformations: [
             {
               id: 'organize',
-              options: { excludeByName: { Time: true }, includeByName: {}, indexByName: {}, renameByName: {} },
+              options: {
+                excludeByName: { Time: true, __name__: true },
+                includeByName: {},
+                indexByName: {},
+                renameByName: {},
+              },
             },
           ],
         },

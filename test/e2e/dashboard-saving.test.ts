@@ -17,6 +17,7 @@ beforeAll(async () => {
   mkdirSync(join(boards, 'team'), { recursive: true })
   const files = {
     'team/no-uid.json': windows(textOf(undefined)),
+    'team/orders.json': textOf('orders-uid', 'Orders'),
     'taken.json': textOf('other'),
     '.mounted': textOf('linked'),
     'latin.json': Buffer.from(textOf('latin', 'Größe'), 'latin1'),
@@ -27,9 +28,10 @@ beforeAll(async () => {
   const grants = [
     { users: ['alice', 'bob'], may: ['read', 'edit'] },
     { tokens: ['shop'], may: ['read', 'silence'], scope: ['shop'] },
+    { tokens: ['blog'], may: ['read', 'edit'], scope: ['blog'] },
   ]
   guarded = await startGuarded({
-    access: { scope_label: 'tenant', tokens: [tokenLine('shop')], grants },
+    access: { scope_label: 'tenant', tokens: [tokenLine('shop'), tokenLine('blog')], grants },
     flags: [`--web.dashboards=${boards}`, '--web.enable-dashboard-editing'],
   })
 })
@@ -129,6 +131,33 @@ it('lets tenants read shared dashboards, but not change them', async () => {
   expect((await create('mine', textOf('mine'), { 'X-Scope-OrgID': 'shop' })).status).toBe(200)
   expect((await request('GET', 'source', 'mine')).status).toBe(404)
 })
+
+it('restores deleted dashboards into their files after a restart, and lists for a tenant only its own', async () => {
+  const blog = bearer('blog')
+  const deleted = async (headers) => JSON.parse((await request('GET', 'deleted', '', headers)).text).data
+  await create('posts', textOf('posts', 'Posts'), blog)
+  for (const uid of ['team/no-uid', 'orders-uid', 'mine@shop', 'posts@blog']) {
+    const { tag } = await request('GET', 'source', uid)
+    expect((await request('DELETE', 'source', uid, { 'If-Match': tag })).status, uid).toBe(200)
+  }
+  expect(readdirSync(join(boards, 'team'))).toEqual([])
+  await guarded.restart(0)
+
+  expect(await deleted(blog)).toMatchObject([{ uid: 'posts@blog', title: 'Posts', author: 'alice' }])
+  const all = await deleted()
+  expect(all.map(({ uid }) => uid)).toEqual(['posts@blog', 'mine@shop', 'orders-uid', 'team/no-uid', 'new'])
+  for (const { uid, version } of all) {
+    const query = new URLSearchParams({ uid, version })
+    const response = await fetch(`${guarded.nodes[0].server}/api/promhive/dashboard/versions?${query}`, {
+      headers: alice,
+    })
+    expect((await create(uid, Buffer.from(await response.arrayBuffer()))).status, uid).toBe(200)
+    expect((await request('GET', 'source', uid)).status, uid).toBe(200)
+  }
+  expect(await deleted()).toEqual([])
+  expect(readdirSync(join(boards, 'team'))).toEqual(['no-uid.json', 'orders.json'])
+  expect(readFileSync(join(boards, 'team/orders.json'), 'utf8')).toBe(textOf('orders-uid', 'Orders'))
+}, 60_000)
 
 it('refuses texts that are no dashboards, or too large', async () => {
   const sized = (bytes) => textOf('large').padEnd(bytes)

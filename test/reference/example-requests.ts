@@ -220,6 +220,7 @@ async function dashboards(ask: Ask): Promise<void> {
   const draft = JSON.stringify({ text, edits: [{ kind: 'dashboard', title: 'Orders' }], path: '' })
   await ask('POST /api/promhive/dashboard/draft', {}, { headers: asJson, body: draft })
   await ask('DELETE /api/promhive/dashboard/source', { uid }, { headers: { 'If-Match': `"${version}"` } })
+  await ask('GET /api/promhive/dashboard/deleted')
 }
 
 async function trial(ask: Ask): Promise<void> {

@@ -166,6 +166,23 @@ describe('a hive', () => {
     expect(titles()).toEqual([null, null, null])
   })
 
+  it('restores a deleted dashboard on a node that has missed the deletion, after all nodes have crashed', async () => {
+    const { save, finish, titles, crash, start, clock, nodes } = startWorld(3)
+    await finish(save(1, null, 'a'), save(1, 'a', 'b'))
+    crash(3)
+    await finish(save(1, 'b', null, 'kim'))
+    for (const number of [1, 2]) crash(number)
+    for (const number of [1, 2, 3]) start(number)
+    await clock.advance(60_000)
+
+    const deletions = () => finish(...Array.from(nodes.values(), ({ store }) => store.deletions()))
+    const version = versionOf(textOf('b'))
+    expect(await deletions()).toEqual(Array(3).fill([{ uid: 'a', version, author: 'kim', timeMs: expect.any(Number) }]))
+    const { title } = JSON.parse(nodes.get(3).store.text('a', version))
+    expect([await finish(save(3, null, title)), titles()]).toEqual([['saved'], ['b', 'b', 'b']])
+    expect(await deletions()).toEqual([[], [], []])
+  })
+
   it('refuses a save that only one node could store', async () => {
     const { save, finish, titles, nats } = startWorld(3)
     await finish(save(1, null, 'a'))

@@ -1,7 +1,7 @@
 // Editing a dashboard. The page holds the text of its file. It sends the text with some edits, and gets the patched
 // text and a preview. The server stores nothing until the page saves that text.
 import type { Place } from './grid.ts'
-import type { DashboardData, MappingData, ThresholdData } from './dashboards.ts'
+import type { DashboardData, MappingData, OptionData, ThresholdData } from './dashboards.ts'
 
 export const graphStyles = ['lines', 'area', 'bars', 'points'] as const
 export const legendModes = ['hidden', 'list', 'table'] as const
@@ -103,6 +103,8 @@ export type DashboardEdit = Readonly<
    * text.
    */
   | { kind: 'variable'; name: string; type?: VariableType | undefined; query: string; isMulti: boolean }
+  /** Sets the values with which the dashboard opens. That of an ad hoc filter is `label|operator|value`. */
+  | { kind: 'variableDefault'; name: string; chosen: readonly OptionData[] }
   | { kind: 'removeVariable'; name: string }
 >
 
@@ -140,6 +142,9 @@ export type VersionData = Readonly<{
   isFromFile: boolean
   timeMs: number
 }>
+
+/** `version` is the last one before the deletion. `author` has deleted the dashboard at `timeMs`. */
+export type DeletedDashboard = Readonly<{ uid: string; title: string; version: string; author: string; timeMs: number }>
 
 /** A save or a deletion, from the parameters, headers and body of its request. */
 export type DashboardChange = Readonly<{

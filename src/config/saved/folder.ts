@@ -94,7 +94,10 @@ export class DocumentFolder {
     this.#runChange(uid, path, () => {
       this.#recordEditedFile(uid, path, (hash) => hash !== this.history.currentVersion(uid)?.hash)
       this.#write(path, bytes)
-      this.history.append(uid, bytes, { author, isFromFile: false, timeMs: Math.round(this.#deps.clock.nowMs()) })
+      const origin = { author, isFromFile: false, timeMs: Math.round(this.#deps.clock.nowMs()) }
+      // Lets a restored document return to its file
+      const recordsPath = bytes === null && path !== this.kind.pathOf(uid)
+      this.history.append(uid, bytes, recordsPath ? { ...origin, path } : origin)
     })
   }
 

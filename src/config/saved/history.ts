@@ -51,6 +51,7 @@ export const versionsShape = list(
     author: text,
     isFromFile: flag,
     timeMs: count,
+    path: withDefault<string | undefined>(text, undefined),
   }),
 )
 /** A shape's second argument is the path of the value, for error messages. This is the path of the top level. */
@@ -72,6 +73,9 @@ function newestVersions(versions: readonly Version[]): readonly Version[] {
 
 const newestFirst = (a: Version, b: Version): number =>
   b.generation - a.generation || b.timeMs - a.timeMs || (a.id < b.id ? -1 : 1)
+
+/** `author` has deleted a document at `timeMs`. `version` is the hash of its last text. */
+export type Deletion = Readonly<{ uid: string; version: string; author: string; timeMs: number }>
 
 export class VersionHistory {
   readonly #disk: Disk
@@ -143,6 +147,17 @@ export class VersionHistory {
     return this.heads(uid)[0]
   }
 
+  /** The documents that are deleted, and still have an earlier text. */
+  deletions(): Deletion[] {
+    return this.uids().flatMap((uid) => {
+      const current = this.currentVersion(uid)
+      if (current === undefined || !isDeletion(current)) return []
+      const { author, timeMs } = current
+      const lastText = this.versions(uid).find((version) => this.hasText(uid, version.hash))
+      return lastText === undefined ? [] : [{ uid, version: lastText.hash, author, timeMs }]
+    })
+  }
+
   /** @throws PromhiveError NOT_FOUND or STORAGE_CORRUPT. */
   read(uid: string, hash: string): Uint8Array {
     if (!this.hasText(uid, hash))
@@ -164,7 +179,11 @@ export class VersionHistory {
   }
 
   /** Adds a version that replaces all others. @param bytes null for a deletion. */
-  append(uid: string, bytes: Uint8Array | null, origin: Pick<Version, 'author' | 'isFromFile' | 'timeMs'>): void {
+  append(
+    uid: string,
+    bytes: Uint8Array | null,
+    origin: Pick<Version, 'author' | 'isFromFile' | 'timeMs' | 'path'>,
+  ): void {
     const hash = bytes === null ? deletionHash : hashOf(bytes)
     const content = {
       parents: this.heads(uid).map(({ id }) => id),

@@ -10,7 +10,7 @@ import { limitForTenant } from '../../core/base/memory/tenant-reserve.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { ChangeQueue, versionData, whoChanged, type Sharing } from './changes.ts'
 import type { DocumentFolder } from './folder.ts'
-import { deletionHash, hashOf } from './history.ts'
+import { deletionHash, hashOf, type Deletion } from './history.ts'
 import { joinName, splitName } from './kinds.ts'
 
 /** `owner` is a tenant, or '' for none. A name of several parts, or from a user, is made with `joinName`. */
@@ -110,6 +110,11 @@ export class DocumentStore {
   text(key: DocumentKey, version: string): string {
     const current = this.get(key)
     return current?.version === version ? current.text : decodeLeniently(this.#folder.history.read(uidOf(key), version))
+  }
+
+  /** The deleted documents whose last text is still kept. */
+  deletions(): (DocumentKey & Omit<Deletion, 'uid'>)[] {
+    return this.#folder.history.deletions().map(({ uid, ...deletion }) => ({ ...keyOf(uid), ...deletion }))
   }
 
   /** The files of documents that `list` lacks, because their text or their history is lost. */

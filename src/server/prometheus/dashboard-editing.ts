@@ -7,13 +7,15 @@ import { dashboardOf } from '../../web/dashboards/dashboard.ts'
 import { dashboardIn, edited } from '../../web/dashboards/editing/edits.ts'
 import { textOf } from '../../web/dashboards/json.ts'
 import type { DashboardFiles, DashboardLibrary } from '../../web/dashboards/library.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { messageOf } from '../../core/base/errors.ts'
 import { DocumentFolder, type FolderDependencies } from '../../config/saved/folder.ts'
 import { versionOf } from '../../config/saved/history.ts'
 import { checkUid, DashboardStore, refusal } from '../../web/dashboards/store.ts'
 import type { SavedDocuments } from './saved-documents.ts'
 import { documentKeyOf } from '../../web/dashboards/tenant-files.ts'
 import { tenantUid } from '../../../protocols/http/dashboards/dashboards.ts'
-import type { DashboardChange } from '../../../protocols/http/dashboards/edits.ts'
+import type { DashboardChange, DeletedDashboard } from '../../../protocols/http/dashboards/edits.ts'
 
 type Directory = Readonly<{ directory: string; files: DashboardFiles }>
 
@@ -26,7 +28,11 @@ export type EditingDependencies = FolderDependencies &
     provisioned: Directory | null
     documents: SavedDocuments
     scrapeInterval: () => string
+    clock: Pick<Clock, 'sleep'>
   }>
+
+/** Each listed deletion needs the title from its text, which may have megabytes. */
+const deletionsMax = 50
 
 export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
   const { library, saved, provisioned, documents, logger } = deps
@@ -69,6 +75,31 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
     return tenantStore.change({ ...key, author: change.author, expected: change.expected, edit })
   }
 
+  const textOfVersion: DashboardEditing['text'] = (address, version) =>
+    address.tenant === '' ? sharedStore.text(address.uid, version) : tenantStore.text(documentKeyOf(address), version)
+
+  async function deleted(isListed: (tenant: string) => boolean): Promise<DeletedDashboard[]> {
+    const shared = (await sharedStore.deletions()).map((deletion) => ({ ...deletion, tenant: '' }))
+    const ofTenants = tenantStore
+      .deletions()
+      .map(({ owner, name, ...deletion }) => ({ ...deletion, uid: name, tenant: owner }))
+    const newestFirst = [...shared, ...ofTenants]
+      .filter(({ tenant }) => isListed(tenant))
+      .sort((a, b) => b.timeMs - a.timeMs)
+
+    const dashboards: DeletedDashboard[] = []
+    for (const { uid, tenant, ...deletion } of newestFirst.slice(0, deletionsMax)) {
+      await deps.clock.sleep(0)
+      try {
+        const title = textOf(dashboardIn(textOfVersion({ uid, tenant }, deletion.version))['title']) || uid
+        dashboards.push({ uid: tenantUid(uid, tenant), title, ...deletion })
+      } catch (thrown) {
+        logger.warn({ uid: tenantUid(uid, tenant), err: messageOf(thrown) }, 'Cannot read a deleted dashboard')
+      }
+    }
+    return dashboards
+  }
+
   return {
     // Applies an edit to a dashboard's text, and returns the result without saving it
     draft(request) {
@@ -98,9 +129,7 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
     },
     versions: (address) =>
       address.tenant === '' ? sharedStore.versions(address.uid) : tenantStore.versions(documentKeyOf(address)),
-    text: (address, version) =>
-      address.tenant === ''
-        ? sharedStore.text(address.uid, version)
-        : tenantStore.text(documentKeyOf(address), version),
+    text: textOfVersion,
+    deleted,
   }
 }

@@ -46,7 +46,8 @@ export interface DashboardFiles {
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
   /**
-   * The reason why the server cannot replace this file, or cannot add a file if `path` is ''. Null if it can.
+   * The reason why the server cannot replace this file, or add a file to this directory ('' is the top one). Null if it
+   * can.
    * Sources in ConfigMaps lack this method.
    */
   whyReadOnly?(path: string): string | null
@@ -157,6 +158,12 @@ export class DashboardLibrary {
       .filter(({ count }) => count > 0)
       .sort((a, b) => b.count - a.count)
     return { dashboards: matching.map(({ listed }) => listed), problems: [] }
+  }
+
+  /** The uids of all dashboards, except those of jobs. */
+  async uids(): Promise<ReadonlySet<string>> {
+    await this.refresh()
+    return new Set(this.#visibleEntries(this.#unrestrictedViewer).entries.map(({ listed }) => listed.uid))
   }
 
   /** For each metric, the titles of the dashboards that show it. */

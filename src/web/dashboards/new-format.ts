@@ -22,7 +22,7 @@ const sortOrders = [
   'naturalAsc',
   'naturalDesc',
 ]
-const variableTypes: Readonly<Record<string, string>> = {
+export const classicVariableTypes: Readonly<Record<string, string>> = {
   QueryVariable: 'query',
   CustomVariable: 'custom',
   IntervalVariable: 'interval',
@@ -74,7 +74,7 @@ function classicVariable(variable: Json): Json {
     ...spec,
     // `SectionVariables` sets this flag on the variables of a row or tab
     isOfSection: variable['isOfSection'],
-    type: variableTypes[textOf(kind)] ?? '',
+    type: classicVariableTypes[textOf(kind)] ?? '',
     query: variableQuery(kind, spec),
     datasource: variableDataSource(variable),
     sort: Math.max(0, sortOrders.indexOf(textOf(spec['sort']))),

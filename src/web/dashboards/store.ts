@@ -16,16 +16,17 @@ import { limits } from '../../core/base/limits.ts'
 import { dashboardIn, edited } from './editing/edits.ts'
 import { textOf } from './json.ts'
 import type { DashboardFiles, DashboardLibrary, DashboardOrigin } from './library.ts'
+import { directoryOf } from '../../core/ports/disk.ts'
 import { ChangeQueue, versionData, whoChanged, type Sharing } from '../../config/saved/changes.ts'
 import type { DocumentFolder } from '../../config/saved/folder.ts'
-import { hashOf, nameOf, versionOf } from '../../config/saved/history.ts'
+import { hashOf, nameOf, versionOf, type Deletion } from '../../config/saved/history.ts'
 import { documentKinds } from '../../config/saved/kinds.ts'
 
 /** A directory as the library reads it, and as it is written. */
 export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DocumentFolder }>
 
 export type StoreDependencies = Readonly<{
-  library: Pick<DashboardLibrary, 'origin' | 'invalidate'>
+  library: Pick<DashboardLibrary, 'origin' | 'invalidate' | 'uids'>
   /** The folder of saved files in the data directory. */
   saved: WritableFiles
   /** The directory of --web.dashboards on a single server; null in a hive. */
@@ -55,7 +56,9 @@ export class DashboardStore {
    * @throws PromhiveError CONFLICT, FORBIDDEN, BAD_REQUEST, DECODE, TOO_LARGE or UNAVAILABLE.
    */
   async change(change: Change): Promise<string> {
-    const hasUid = checkUid(change) !== ''
+    // A dashboard from a file may have any uid, and keeps it when it is restored
+    const isNew = change.expected === null && this.versions(change.uid).length === 0
+    const hasUid = checkUid(change, isNew) !== ''
     return this.#changes.run(change.uid, change.uid, () => this.#applyChange(change, hasUid))
   }
 
@@ -71,6 +74,16 @@ export class DashboardStore {
   text(uid: string, version: string): string {
     const { history } = this.#folders.find((folder) => folder.history.hasText(uid, version)) ?? this.#deps.saved.folder
     return utf8Text(history.read(uid, version))
+  }
+
+  /** The deleted dashboards whose uids are free, so that saving their last text restores them. */
+  async deletions(): Promise<Deletion[]> {
+    const { library } = this.#deps
+    const all = this.#folders.flatMap(({ history }) => history.deletions())
+    // Both folders may have had the dashboard. The later deletion counts
+    const byUid = new Map(all.sort((a, b) => a.timeMs - b.timeMs).map((deletion) => [deletion.uid, deletion]))
+    const usedUids = await library.uids()
+    return [...byUid.values()].filter(({ uid }) => !usedUids.has(uid))
   }
 
   get #folders(): readonly DocumentFolder[] {
@@ -133,7 +146,7 @@ export class DashboardStore {
     const { given, saved } = this.#deps
     const name = fileNameOf(change.uid)
     // A file of the usual name may hold another dashboard. The second name includes a hash of the uid
-    const names = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`]
+    const names = [...this.#formerPaths(change.uid), name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`]
     const freeName = names.find((path) => given?.folder.has(path) === false)
     if (given !== null && freeName !== undefined) {
       const isWritable = given.files.whyReadOnly?.(directoryItself) === null
@@ -143,6 +156,15 @@ export class DashboardStore {
     if (saved.folder.has(name))
       throw refusal('CONFLICT', change, `${saved.folder.directory}/${name} exists, and has something else in it`)
     return { ...saved, path: name }
+  }
+
+  /** The file of a deleted dashboard in --web.dashboards, whose directory is its folder, if it can be written again. */
+  #formerPaths(uid: string): string[] {
+    const { given } = this.#deps
+    const path = given?.folder.history.currentVersion(uid)?.path
+    if (path === undefined) return []
+    const directory = path.includes('/') ? directoryOf(path) : directoryItself
+    return given?.files.whyReadOnly?.(directory) === null ? [path] : []
   }
 
   /** Chooses the file for a change to an existing dashboard, as in the table above. */
@@ -166,9 +188,9 @@ const withUid = (text: string, uid: string): string =>
   edited({ text, edits: [{ kind: 'dashboard', uid }], path: '' }).text
 
 /** Returns the uid in the text of a change; '' if it has none. @throws PromhiveError BAD_REQUEST or DECODE. */
-export function checkUid(change: Change): string {
-  const { uid, text, expected } = change
-  if (expected === null && !validUid.test(uid))
+export function checkUid(change: Change, isNew = change.expected === null): string {
+  const { uid, text } = change
+  if (isNew && !validUid.test(uid))
     throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
   const uidInText = text === null ? uid : textOf(dashboardIn(text)['uid'])
   if (uidInText !== '' && uidInText !== uid)

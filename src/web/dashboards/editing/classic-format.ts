@@ -265,6 +265,12 @@ export class ClassicFormat implements Format {
     return variable
   }
 
+  variable(name: string): ReturnType<Format['variable']> {
+    const variables = listOf(recordOf(this.#root['templating'])['list']).map(mutable)
+    const spec = variables.find((variable) => variable['name'] === name)
+    return spec === undefined ? null : { type: textOf(spec['type']), spec }
+  }
+
   removeVariable(name: string): void {
     removeWhere(listAt(objectAt(this.#root, 'templating'), 'list'), (variable) => variable['name'] === name)
   }

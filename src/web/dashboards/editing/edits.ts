@@ -20,6 +20,7 @@ import { setColumn, setRightAxis, setSeriesColor } from './overrides.ts'
 import { queryFormats, setExpression } from './panel-kinds.ts'
 import { changePanel } from './panel-settings.ts'
 import { ResourceFormat } from './resource-format.ts'
+import { setVariableDefault } from './variable-defaults.ts'
 
 /** The path that stands for no panel. */
 const noPath = ''
@@ -163,6 +164,9 @@ function applyEdit(file: File, edit: DashboardEdit): string | undefined {
       return noPath
     case 'variable':
       setVariable(format, edit)
+      return undefined
+    case 'variableDefault':
+      setVariableDefault(format, edit.name, edit.chosen)
       return undefined
     case 'removeVariable':
       format.removeVariable(edit.name)

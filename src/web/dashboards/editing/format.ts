@@ -38,6 +38,8 @@ export interface Format {
   removeRow(row: number, keepsPanels: boolean): void
   /** Adds a variable of this name if there is none. Returns the object that has its `multi` and `includeAll`. */
   setVariable(name: string, type: VariableType, query: string): Mutable
+  /** `type` is the name in the classic format, and `spec` has the settings. Null if there is no such variable. */
+  variable(name: string): Readonly<{ type: string; spec: Mutable }> | null
   removeVariable(name: string): void
 }
 

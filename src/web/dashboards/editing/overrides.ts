@@ -85,6 +85,20 @@ function organizeOptions(panel: EditablePanel): Mutable {
   return options
 }
 
+/** Series need their times. Removes the `organize` if it has done nothing but hide them and the metric name. */
+export function showTimeColumn(panel: EditablePanel): void {
+  const transformations = panel.transformations()
+  const last = transformations.at(-1)
+  if (last?.id !== 'organize') return
+  const options = mutable(last.spec['options'])
+  const excluded = mutable(options['excludeByName'])
+  if (excluded['Time'] !== true) return
+
+  delete excluded['Time']
+  const namedColumns = Object.values(options).flatMap((byName) => Object.keys(recordOf(byName)))
+  if (namedColumns.every((name) => name === '__name__')) panel.removeTransformation(transformations.length - 1)
+}
+
 type ColumnChange = Readonly<{ name: string; title?: string | undefined; isHidden?: boolean | undefined }>
 
 export function setColumn(panel: EditablePanel, { name, title, isHidden }: ColumnChange): void {

@@ -4,6 +4,7 @@
 // settings for all its series. A threshold with the value null covers all values below the next one.
 import { recordOf, textOf, type Json } from '../json.ts'
 import { defaultsOf, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
+import { setColumn, showTimeColumn } from './overrides.ts'
 
 /** Tables need the newest value of each series as a row, and heat maps need buckets. All other kinds need series. */
 export const queryFormats: ReadonlyMap<string, Json> = new Map([
@@ -47,9 +48,21 @@ export function changeType(panel: EditablePanel, type: string): void {
   if (type === 'heatmap') panel.options()['calculate'] = false
   panel.type = type
 
+  if (type === 'table') hideRepeatedColumns(panel)
+  else if (previousType === 'table') showTimeColumn(panel)
+
   if (type === 'heatmap') inferBucketUnit(panel)
   else if (type === 'text') panel.options()['mode'] ??= 'markdown'
   else changeColors(panel, previousType)
+}
+
+/** In a table of the newest values, all rows have the same time, and usually the same metric name. */
+function hideRepeatedColumns(panel: EditablePanel): void {
+  // Existing transformations decide the columns
+  if (panel.transformations().length > 0) return
+  setColumn(panel, { name: 'Time', isHidden: true })
+  const selectsMetrics = panel.queries.some(({ spec }) => textOf(spec['expr']).includes('__name__'))
+  if (!selectsMetrics) setColumn(panel, { name: '__name__', isHidden: true })
 }
 
 function changeColors(panel: EditablePanel, previousType: string): void {

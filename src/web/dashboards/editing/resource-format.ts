@@ -23,6 +23,7 @@ import {
   type Place,
 } from '../../../../protocols/http/dashboards/grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
+import { classicVariableTypes } from '../new-format.ts'
 import {
   cannotEdit,
   listAt,
@@ -322,6 +323,14 @@ export class ResourceFormat implements Format {
     if (!('spec' in recordOf(spec['query']))) spec['query'] = dataQuery()
     objectAt(spec, 'query', 'spec')['query'] = text
     return spec
+  }
+
+  variable(name: string): ReturnType<Format['variable']> {
+    const variable = listOf(this.#root['variables'])
+      .map(mutable)
+      .find((other) => specOf(other)['name'] === name)
+    if (variable === undefined) return null
+    return { type: classicVariableTypes[textOf(variable['kind'])] ?? '', spec: specOf(variable) }
   }
 
   removeVariable(name: string): void {

@@ -19,8 +19,11 @@ export function sharedLink({ startMs, endMs }: Shown, variables: readonly Held[]
     const name = `var-${variable.name}`
     // Users cannot choose a data source or a constant
     const isFixed = variable.kind === 'source' || variable.kind === 'constant'
-    if (isFixed || searchParams.has(name)) continue
-    for (const value of chosen) searchParams.append(name, value)
+    if (isFixed) continue
+    // An empty value in the address removes the filters that the file has
+    const removesFilters = variable.kind === 'filters' && chosen.length === 0 && variable.current.length > 0
+    searchParams.delete(name)
+    for (const value of removesFilters ? [''] : chosen) searchParams.append(name, value)
   }
   return url.href
 }

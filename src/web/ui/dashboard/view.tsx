@@ -30,17 +30,22 @@ import { followed, type Followed } from './links.ts'
 import { MachineAction, MachineLinks } from './machine-action.tsx'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
+import type { Shown } from './queries.ts'
 import { sharedLink } from './share.ts'
 import { dependentsOf, useVariables } from './variables/state.ts'
-import { readable, shownText, type Held, type Scope } from './variables/variables.ts'
+import { readable, selectionOf, shownText, type Held, type Scope } from './variables/variables.ts'
 
 type Props = Readonly<{
   dashboard: DashboardData
   parameters: URLSearchParams
   /** A button at the top. If it has an icon, phones hide the text in its `span`. */
   action?: ComponentChildren
-  /** While the dashboard is edited: the editor's bar, which stays in view, and its buttons for each panel. */
-  editor?: Readonly<{ bar: ComponentChildren; toolsOf: ToolsOf }>
+  /** While the dashboard is edited: the editor's bar, which stays in view, and its buttons for panels and variables. */
+  editor?: Readonly<{
+    bar: ComponentChildren
+    toolsOf: ToolsOf
+    variableToolsOf: (variables: readonly Held[]) => ComponentChildren
+  }>
 }>
 
 const summaryCharsMax = 200
@@ -48,13 +53,16 @@ const zoneCharsMax = 100
 const refreshMsMin = 1_000
 
 /** Sets parameters of the address. With null, the value of the file applies again. */
-function setParameters(values: Readonly<Record<string, string | readonly string[] | null>>): void {
+function setParameters(
+  values: Readonly<Record<string, string | readonly string[] | null>>,
+  { replace = false } = {},
+): void {
   const next = new URLSearchParams(location.search)
   for (const [name, value] of Object.entries(values)) {
     next.delete(name)
     if (value !== null) for (const item of [value].flat()) next.append(name, item)
   }
-  go('dashboard', next)
+  go('dashboard', next, { replace })
 }
 
 /** Puts the dashboard's title in place of the page's name in the title of the browser's tab. */
@@ -79,11 +87,17 @@ function viewedPanel(parameters: URLSearchParams, mode: DisplayMode): string {
  * The variables' values if their controls are hidden, and the file's time zone, without which viewers would take the
  * times for local ones.
  */
-function textBesideTitle({ calendar }: DashboardData, mode: DisplayMode, choicesText: string): string {
-  const choices = mode === 'kiosk' ? choicesText : ''
-  const zone = calendar.zone ? `Times are in ${zoneText()}` : ''
-  return [choices, zone].filter((part) => part !== '').join(', ')
-}
+const BesideTitle = ({ choices, hasZone }: Readonly<{ choices: string; hasZone: boolean }>) => (
+  <>
+    {choices !== '' && <span class={styles.choices}>{choices}</span>}
+    {hasZone && (
+      <span class={styles.zone}>
+        <span>Times are in </span>
+        {zoneText()}
+      </span>
+    )}
+  </>
+)
 
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   // Sets the time zone during rendering. An effect would run only after times have been formatted
@@ -105,21 +119,12 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
   useTabTitle(dashboard.title)
 
-  /** The variables that depend on the one that the user changed last. */
-  const dependentVariables = useRef<ReadonlySet<string>>(new Set())
-  /** Null while loading. `held` lists the variables with their chosen values, and `scope` has them by name. */
-  const variables = useVariables(dashboard, parameters, shown, `${from} ${to}`, dependentVariables)
+  const { variables, chooserFor } = useChosenVariables(dashboard, parameters, shown, `${from} ${to}`)
   // The code of the variables' controls loads while their options are requested. Null until then
   const Control = useLaterIf(
     dashboard.variables.length > 0,
     async () => (await import('./variables/control.tsx')).VariableControl,
   )
-  const chooserFor =
-    ({ variable: { name } }: Held) =>
-    (values: readonly string[]) => {
-      dependentVariables.current = dependentsOf(name, dashboard.variables)
-      setParameters({ [`var-${name}`]: values.length === 0 ? '' : values })
-    }
 
   /** The range as URL parameters, for links. Unlike `shown`, which is in ms, it stays relative. */
   const time = new URLSearchParams({ from, to }).toString()
@@ -150,7 +155,26 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   }
 
   const zone = parameters.get('timezone') ?? ''
-  const aside = textBesideTitle(dashboard, mode, choicesText)
+  const variableBar = hasControls && hasVariables && (
+    <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
+      {visibleVariables.map(
+        (held) => Control && <Control key={held.variable.name} held={held} choose={chooserFor(held)} />,
+      )}
+      {variables?.isPrevious === false && editor?.variableToolsOf(visibleVariables)}
+      <div class={styles.options}>
+        <MachineLinks uid={dashboard.uid} variables={variables?.held ?? []} time={time} />
+        {variables !== null && <Links dashboard={dashboard} scope={variables.scope} time={time} />}
+        {annotations.map((annotation) => (
+          <MarksControl
+            key={annotation.name}
+            name={annotation.name}
+            isOn={isMarked(annotation)}
+            set={(isOn) => setParameters({ [`mark-${annotation.name}`]: String(isOn) })}
+          />
+        ))}
+      </div>
+    </div>
+  )
 
   return (
     <>
@@ -166,10 +190,12 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             <PageHeader
               title={<span title={dashboard.description || dashboard.title}>{dashboard.title}</span>}
               parent={isNormal ? { link: 'dashboards', name: 'All dashboards' } : undefined}
-              aside={aside !== '' && <span class={styles.choices}>{aside}</span>}
+              aside={
+                <BesideTitle choices={mode === 'kiosk' ? choicesText : ''} hasZone={dashboard.calendar.zone !== ''} />
+              }
             />
             {hasControls && (
-              <div class={styles.controls}>
+              <div class={styles.controls} data-absolute={!from.startsWith('now') || undefined}>
                 {hasVariables && (
                   <Button
                     class={styles.unfold}
@@ -197,6 +223,8 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             </div>
           </div>
         )}
+        {/* The button that unfolds them stays in view while the page scrolls, so they must too */}
+        {showsVariables && variableBar}
         {editor?.bar}
         {outage !== '' && (
           <Notice kind="bad" isOutage>
@@ -204,25 +232,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           </Notice>
         )}
       </div>
-      {hasControls && hasVariables && (
-        <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
-          {visibleVariables.map(
-            (held) => Control && <Control key={held.variable.name} held={held} choose={chooserFor(held)} />,
-          )}
-          <div class={styles.options}>
-            <MachineLinks uid={dashboard.uid} variables={variables?.held ?? []} time={time} />
-            {variables !== null && <Links dashboard={dashboard} scope={variables.scope} time={time} />}
-            {annotations.map((annotation) => (
-              <MarksControl
-                key={annotation.name}
-                name={annotation.name}
-                isOn={isMarked(annotation)}
-                set={(isOn) => setParameters({ [`mark-${annotation.name}`]: String(isOn) })}
-              />
-            ))}
-          </div>
-        </div>
-      )}
+      {!showsVariables && variableBar}
       {shown.isRelative && !durationMs(refresh) && <OldDataWarning sinceMs={loadedAtMs} />}
       {zone !== '' && zoneNamed(zone) === null && (
         <Notice>There is no time zone "{zone.slice(0, zoneCharsMax)}", so your own is used.</Notice>
@@ -254,6 +264,41 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       {isNormal && <SwitchedOff feature="Editing dashboards" />}
     </>
   )
+}
+
+/**
+ * The variables with their values, and for each a function that chooses others. The address follows both.
+ * @param range the time range as the user chose it.
+ */
+function useChosenVariables(dashboard: DashboardData, parameters: URLSearchParams, shown: Shown, range: string) {
+  /** The variables that depend on the one that the user changed last. */
+  const dependentVariables = useRef<ReadonlySet<string>>(new Set())
+  /** Null while loading. `held` lists the variables with their chosen values, and `scope` has them by name. */
+  const variables = useVariables(dashboard, parameters, shown, range, dependentVariables)
+  useEffect(() => {
+    // If a request for options has failed, it is not known which values still exist
+    if (variables === null || variables.isPrevious || variables.problems.length > 0) return
+    const isDependent = ({ variable: { name, kind } }: Held): boolean =>
+      dependentVariables.current.has(name) && kind !== 'filters'
+    writeChosenValues(variables.held.filter(isDependent), parameters)
+    dependentVariables.current = new Set()
+  }, [variables?.held])
+
+  const chooserFor =
+    ({ variable: { name } }: Held) =>
+    (values: readonly string[]) => {
+      dependentVariables.current = dependentsOf(name, dashboard.variables)
+      setParameters({ [`var-${name}`]: values.length === 0 ? '' : values })
+    }
+  return { variables, chooserFor }
+}
+
+/** Corrects the address for those of these variables that could not keep its values. */
+function writeChosenValues(variables: readonly Held[], parameters: URLSearchParams): void {
+  const corrections = variables
+    .map((held) => [`var-${held.variable.name}`, selectionOf(held)] as const)
+    .filter(([name, values]) => parameters.has(name) && parameters.getAll(name).join('\0') !== values.join('\0'))
+  if (corrections.length > 0) setParameters(Object.fromEntries(corrections), { replace: true })
 }
 
 /** The chosen values of the variables as one line, with and without their names. */

@@ -1,5 +1,5 @@
 // /dashboards: all dashboards of this server by folder, with filters for titles and tags.
-import { Boxes, Folder, LayoutDashboard, Plus, SearchX, Star, Upload } from 'lucide'
+import { Boxes, Folder, LayoutDashboard, Plus, SearchX, Star, Trash2, Upload } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { DashboardList, ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
@@ -122,7 +122,10 @@ export default function DashboardsPage() {
   const problems = answer?.data.problems ?? []
   return (
     <>
-      <PageHeader title="Dashboards">{mayEdit && <CreateButtons />}</PageHeader>
+      <PageHeader title="Dashboards">
+        {mayEdit && <DeletedButton />}
+        {mayEdit && <CreateButtons />}
+      </PageHeader>
       <div class="bar" data-undimmed>
         <Filter
           value={search}
@@ -189,6 +192,22 @@ const Problems = ({ problems }: Pick<DashboardList, 'problems'>) => (
     </details>
   </Notice>
 )
+
+function DeletedButton() {
+  const [isOpen, setOpen] = useState(false)
+  const Dialog = useLaterIf(
+    isOpen,
+    async () => (await import('../dashboard/editing/deleted-dashboards.tsx')).DeletedDashboards,
+  )
+  return (
+    <>
+      <Button kind="plain" icon={Trash2} onClick={() => setOpen(true)}>
+        Deleted
+      </Button>
+      {isOpen && Dialog !== null && <Dialog close={() => setOpen(false)} />}
+    </>
+  )
+}
 
 function CreateButtons() {
   const [openDialog, setOpenDialog] = useState<'NewDashboard' | 'ImportDashboard' | null>(null)

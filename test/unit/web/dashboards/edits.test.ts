@@ -325,6 +325,42 @@ describe.each(
     expect(opened(edit(added, { kind: 'removeVariable', name: 'job' })).variables).toEqual([])
   })
 
+  it('saves the chosen values of variables', () => {
+    const added = edit(
+      text,
+      { kind: 'variable', name: 'zone', type: 'custom', query: 'a,b,c', isMulti: true },
+      { kind: 'variable', name: 'step', type: 'interval', query: '1m,5m', isMulti: false },
+      { kind: 'variable', name: 'note', type: 'text', query: 'hello', isMulti: false },
+    )
+    const choose = (name, ...values) => ({
+      kind: 'variableDefault',
+      name,
+      chosen: values.map((value) => ({ text: value, value })),
+    })
+    expect(
+      opened(edit(added, choose('zone', 'b', 'c'), choose('step', '5m'), choose('note', ''))).variables,
+    ).toMatchObject([{ current: ['b', 'c'] }, { current: ['5m'] }, { current: [''], query: '' }])
+    expect(() => edit(added, choose('other', 'a'))).toThrow('it has no variable "other"')
+  })
+
+  it('hides the time and the metric name in a new table, and shows the time again in other kinds', () => {
+    const asTable = edit(text, { kind: 'add', title: 'new', type: 'table', unit: '', exprs: ['up'] })
+    const added = (file) => panelsOf(file).find(({ title }) => title === 'new')
+    expect(added(asTable).transformations).toMatchObject([
+      { id: 'organize', options: { excludeByName: { Time: true, __name__: true } } },
+    ])
+    const { path } = added(asTable)
+    const toGraph = { kind: 'panel', path, type: 'timeseries' }
+    expect(added(edit(asTable, toGraph)).transformations).toEqual([])
+    const [renaming] = added(
+      edit(asTable, { kind: 'column', path, name: 'Value', title: 'Up' }, toGraph),
+    ).transformations
+    expect([renaming.options.excludeByName, renaming.options.renameByName]).toEqual([
+      { __name__: true },
+      { Value: 'Up' },
+    ])
+  })
+
   it('changes the uid where the file has it', () => {
     expect(changedLines(text, edit(text, { kind: 'dashboard', uid: 'copy' }))).toHaveLength(1)
   })
@@ -332,6 +368,17 @@ describe.each(
   it.each(['', 'panels/99', 'panels/0', 'elements/constructor', '__proto__'])('has no panel at %j', (path) => {
     expect(() => edit(text, { kind: 'panel', path, title: 'x' })).toThrow('it has no panel')
   })
+})
+
+it('saves ad hoc filters as defaults', () => {
+  const text = JSON.stringify({ panels: [], templating: { list: [{ name: 'f', type: 'adhoc' }] } })
+  const values = ['job|=~|a__gfp__b', 'pod|=__gfp__|x|y']
+  const saved = edit(text, { kind: 'variableDefault', name: 'f', chosen: values.map((value) => ({ text: '', value })) })
+  expect(JSON.parse(saved).templating.list[0].filters).toEqual([
+    { key: 'job', operator: '=~', value: 'a|b' },
+    { key: 'pod', operator: '=|', value: 'x', values: ['x', 'y'] },
+  ])
+  expect(opened(saved).variables[0].current).toEqual(values)
 })
 
 it('moves a panel into an automatic layout and out of it', () => {

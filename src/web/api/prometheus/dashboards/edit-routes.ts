@@ -1,5 +1,5 @@
-// Editing dashboards: previews of edits, saving and deleting, and earlier versions. A request with a scope reaches only
-// the dashboards of its tenants, and not the shared ones.
+// Editing dashboards: previews of edits, saving and deleting, earlier versions and deleted dashboards. A request with a
+// scope reaches only the dashboards of its tenants, and not the shared ones.
 import {
   colorings,
   graphStyles,
@@ -7,6 +7,7 @@ import {
   variableTypes,
   type DashboardChange,
   type DashboardEdit,
+  type DeletedDashboard,
   type DraftData,
   type DraftRequest,
   type VersionData,
@@ -39,6 +40,8 @@ export interface DashboardEditing {
   versions(address: Address): readonly VersionData[]
   /** The JSON of one of the dashboard's `versions`. */
   text(address: Address, version: string): string
+  /** The latest deletions that can be undone, the newest first. `isListed` is given '' for the shared dashboards. */
+  deleted(isListed: (tenant: string) => boolean): Promise<readonly DeletedDashboard[]>
 }
 
 /** `editing` is null without --web.enable-dashboard-editing. */
@@ -87,7 +90,21 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
         ? success(editing.versions(address))
         : { status: 200, contentType: 'application/json', body: editing.text(address, version) }
     }),
+    route('GET', 'deleted', async (editing, request) =>
+      success(await editing.deleted((tenant) => reaches(request, tenant))),
+    ),
   ]
+}
+
+/** Whether a request may change the dashboards of a tenant, or the shared ones if `tenant` is ''. */
+function reaches({ scope, caller }: ApiRequest, tenant: string): boolean {
+  if (tenant === '') return scope === null
+  const scopeLabel = caller?.scopeLabel ?? ''
+  if (scopeLabel === '') return false
+  // As in `ownerOf`, a request that other labels restrict has no documents
+  return (
+    scope === null || (scope.matchers.every(({ name }) => name === scopeLabel) && scope.includes([scopeLabel, tenant]))
+  )
 }
 
 /**
@@ -222,6 +239,7 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   moveRow: object({ row: count, to: count }),
   removeRow: object({ row: count, keepsPanels: flag }),
   variable: object({ name: text, type: optional(oneOf(variableTypes)), query: text, isMulti: flag }),
+  variableDefault: object({ name: text, chosen: list(object({ text, value: text })) }),
   removeVariable: object({ name: text }),
 }
 

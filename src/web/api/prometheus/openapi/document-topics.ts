@@ -182,6 +182,15 @@ export const dashboards: ApiTopic = {
       response: bareJson(anyOf(envelope(versions), grafanaFile)),
     },
     {
+      methods: ['GET'],
+      path: '/api/promhive/dashboard/deleted',
+      right: 'edit',
+      needs: editingFlag,
+      summary: 'List deleted dashboards',
+      description: 'The last 50. To restore one, save the text of its `version` as a new dashboard with its `uid`.',
+      response: data(listOf(typeNamed('DeletedDashboard'))),
+    },
+    {
       methods: ['POST'],
       path: '/api/promhive/dashboard/draft',
       right: 'edit',

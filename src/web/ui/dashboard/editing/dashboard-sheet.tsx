@@ -54,7 +54,7 @@ export function DashboardSheet({
         </Actions>
         {isDeleting && (
           <Sure action="Delete" act={deleteDashboard} close={() => setDeleting(false)}>
-            Delete the dashboard {dashboard.title} for everybody?
+            Delete the dashboard {dashboard.title} for everybody? It can be restored from the list of dashboards.
           </Sure>
         )}
       </>

@@ -26,6 +26,7 @@ import { dashboardLink, requestDraft, failureKind, messageOf, save, saveAsNew, f
 import { RowTools } from './row-tools.tsx'
 import { newPanelTitle, titledRows } from './titles.ts'
 import { PanelTools } from './tools.tsx'
+import { VariableTools } from './variable-tools.tsx'
 
 /** What the sheet shows: the selected panel, the dashboard, or the row with this number. Null while it is closed. */
 type Subject = 'panel' | 'dashboard' | number | null
@@ -156,7 +157,11 @@ export function Editor({ uid, parameters, close }: Props) {
   return (
     <>
       <EditorSlots.Provider value={{ rowToolsOf, selectedPath, report: setResult }}>
-        <Dashboard dashboard={dashboard} parameters={parameters} editor={{ bar, toolsOf }} />
+        <Dashboard
+          dashboard={dashboard}
+          parameters={parameters}
+          editor={{ bar, toolsOf, variableToolsOf: (all) => <VariableTools draft={draft} variables={all} /> }}
+        />
       </EditorSlots.Provider>
       {sheet === 'panel' && PanelSheet !== null && (
         <PanelSheet key={selectedPath} sections={sections} result={result} {...sheetProps} />

@@ -80,6 +80,16 @@ export function withAuto(held: Held, rangeMs: number): Held {
   return { ...held, chosen: [oneUnit(intervalMs)], isAuto: true }
 }
 
+/** The choice as an address or a file has it. Unlike `chosen`, it says *auto* instead of the resulting interval. */
+export const selectionOf = ({ chosen, isAuto }: Held): readonly string[] => (isAuto === true ? [autoPrefix] : chosen)
+
+/** Whether the dashboard would open with this choice if the address had none. */
+export function isDefault(held: Held): boolean {
+  const defaults = chosenOf(held.variable, held.options, null)
+  if (defaults[0]?.startsWith(autoPrefix) === true) return held.isAuto === true
+  return JSON.stringify(defaults.toSorted()) === JSON.stringify(selectionOf(held).toSorted())
+}
+
 const isAllChosen = ({ chosen }: Held): boolean => chosen[0] === allValue
 
 /** The chosen values, with *All* expanded to those of all options. */
