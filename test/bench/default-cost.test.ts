@@ -45,7 +45,9 @@ async function startServer({ name, command: [file, ...args], isVictoria, isOwn, 
   onTestFinished(remove)
   const address = await localAddress()
   const alertmanager = await localAddress()
-  const config = configOf({ directory, address, alertmanager })
+  // Each release runs the rules of its own `init`
+  const launcher = args.find((arg) => arg.endsWith('promhive.js'))
+  const config = configOf({ directory, address, alertmanager, launcher, isPeer: !isOwn })
   if (isVictoria && config.rule_files !== undefined) return null
   const [configFile, alertmanagerFile, data] = ['prometheus.yml', 'alertmanager.yml', 'data'].map((one) =>
     join(directory, one),

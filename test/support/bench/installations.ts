@@ -68,14 +68,22 @@ export const installations = {
     ({ address }) => ({ global, scrape_configs: [ownJob(address)] }),
 
   '5 machines': async (machines) =>
-    function ({ directory, address, alertmanager }) {
+    function ({ directory, address, alertmanager, launcher = program, isPeer = false }) {
       const addresses = [`--web.listen-address=${address}`, `--alertmanager.web.listen-address=${alertmanager}`]
-      execFileSync(node, [program, 'init', directory, '--no-notifications', `--ports=${machines.port}`, ...addresses], {
-        stdio: 'ignore',
-      })
+      execFileSync(
+        node,
+        [launcher, 'init', directory, '--no-notifications', `--ports=${machines.port}`, ...addresses],
+        {
+          stdio: 'ignore',
+        },
+      )
       const added = machines.groups(5).map(({ targets, labels }) => ({ targets, labels: { ...labels, job: 'node' } }))
       writeFileSync(join(directory, 'targets/machines/all.yml'), JSON.stringify(added))
       const config = parse(readFileSync(join(directory, 'prometheus.yml'), 'utf8'))
+      if (isPeer) {
+        writeFileSync(join(directory, 'rules.yml'), execFileSync(node, [launcher, 'rules'], { cwd: directory }))
+        delete config.built_in_rules
+      }
       return { ...config, scrape_configs: config.scrape_configs.filter(({ job_name }) => job_name !== 'node') }
     },
 
