@@ -12,11 +12,15 @@ const unlabelledFunctions = new Set(['absent', 'absent_over_time', 'vector'])
 /** Whether an element of the result may have another value of the label than the series that it comes from. */
 export function maySetLabel(expr: Expr, name: string): boolean {
   return nodesOf(expr).some((node) => {
-    if (node.kind === 'aggregate') return node.op === 'count_values'
-    if (node.kind !== 'call' || (node.func !== 'label_replace' && node.func !== 'label_join')) return false
-    const target = node.args[1]
-    return target?.kind !== 'string' || target.value === name
+    const target = labelSetBy(node)
+    return target !== null && (target.kind !== 'string' || target.value === name)
   })
+}
+
+/** The argument that names the label to which this node gives a value; null if it sets none. */
+function labelSetBy(node: Expr): Expr | null {
+  if (node.kind === 'aggregate') return node.op === 'count_values' ? node.param : null
+  return node.kind === 'call' && (node.func === 'label_replace' || node.func === 'label_join') ? node.args[1]! : null
 }
 
 /** Whether an element of the result lacks the label only if the series that it comes from lacks it too. */

@@ -20,6 +20,7 @@ import type { ExporterSignal } from '../availability/source.ts'
 import { isAbout, keyOf, presentNameOf, targetOf, targetsNamed } from './chosen-checks.ts'
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
+import { namesakesOf } from './namesakes.ts'
 import type { Notes } from './notes.ts'
 import { outageAlerts, type LabelEffect } from './outage-alerts.ts'
 import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
@@ -178,12 +179,11 @@ export class Observer {
       )
       const own = ofName.filter(({ labels }) => isAbout(name, labels))
       const byMetric = Map.groupBy(own, ({ labels }) => metricName(labels))
-      const namesakes = [...targetsNamed(name.job, name.instance, known), ...ofName].map(({ labels }) => labels)
+      const namesakes = namesakesOf(name, targetsNamed(name.job, name.instance, known), ofName)
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const series = byMetric.get(metric) ?? []
-        // An alert with other labels continues an outage after a change of them. Otherwise it is a removed namesake's
-        const alert = alertOf({ name, namesakes, alertNames, targetLabels: wasDown ? undefined : target.labels })
+        const alert = alertOf({ name, namesakes, alertNames, wasDown })
         const past = { wasDown, observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series, ...past }, nowMs)
       }

@@ -7,7 +7,7 @@ import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
 import { labelPairs, labelValue, mergeLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { teamOf } from '../availability/targets.ts'
+import { contradict, type Namesakes } from './namesakes.ts'
 import type { CheckName } from './records.ts'
 
 /** `ambiguous` is an alert that fires, but may be about another target of the same name. */
@@ -15,12 +15,11 @@ export type AlertState = 'pending' | 'firing' | 'ambiguous'
 
 export type AlertSearch = Readonly<{
   name: CheckName
-  /** The labels of the present and recent targets with its job and instance, including its own. */
-  namesakes: readonly Labels[]
+  namesakes: Namesakes
   /** The built-in alerts that report its outage. */
   alertNames: readonly string[]
-  /** If given, an alert is its own only if it began on a target with these labels. */
-  targetLabels?: Labels | undefined
+  /** An outage goes on under its alert when the target gets other labels. */
+  wasDown: boolean
 }>
 
 /** What a query may do to a label of the series that it selects. */
@@ -32,7 +31,7 @@ type OutageAlert = Readonly<{
   alert: AlertStatus
   labels: Labels
   seriesLabels: Labels
-  isBuiltIn: boolean
+  hasBuiltInName: boolean
 }>
 
 export function outageAlerts(
@@ -56,8 +55,8 @@ export function outageAlerts(
     const { name, alertNames } = search
     const candidates = (byInstance.get(name.instance) ?? []).filter(
       // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
-      ({ rule, labels, isBuiltIn }) =>
-        labelValue(labels, 'job') === name.job && (!isBuiltIn || alertNames.includes(rule.name)),
+      ({ rule, labels, hasBuiltInName }) =>
+        labelValue(labels, 'job') === name.job && (!hasBuiltInName || alertNames.includes(rule.name)),
     )
     const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) => ownerOf(candidate, search, effectOf))
     if (own.some(isFiring)) return 'firing'
@@ -69,48 +68,41 @@ export function outageAlerts(
 
 const isFiring = ({ alert }: OutageAlert): boolean => alert.state === 'firing'
 
-function alertsOf(rule: AlertingRule, isBuiltIn: boolean): OutageAlert[] {
+function alertsOf(rule: AlertingRule, hasBuiltInName: boolean): OutageAlert[] {
   const ofRule = new Set(labelPairs(rule.labels).map(([name]) => name))
   return rule.alerts.map((alert) => {
     const labels = alert.presentLabels ?? alert.labels
     const seriesLabels = mergeLabels(withoutLabels(labels, ofRule), alert.overriddenLabels ?? [])
-    return { rule, alert, labels, seriesLabels, isBuiltIn }
+    return { rule, alert, labels, seriesLabels, hasBuiltInName }
   })
 }
 
-/** The alert's own job and instance name the target, whose severity may change. */
-const uncomparedLabels = new Set(['job', 'instance', 'severity'])
-
-/** A series may lack a label of its target. */
-const contradict = (seriesLabels: Labels, targetLabels: Labels): boolean =>
-  (teamOf(targetLabels) === '' && teamOf(seriesLabels) !== '') ||
-  labelPairs(withoutLabels(targetLabels, uncomparedLabels)).some(
-    ([name, value]) => ![value, ''].includes(labelValue(seriesLabels, name)),
-  )
-
 function ownerOf(
-  { rule, alert, seriesLabels, isBuiltIn }: OutageAlert,
-  { name: { distinctions }, namesakes, targetLabels }: AlertSearch,
-  effectOf: LabelEffect,
+  { rule, alert, seriesLabels, hasBuiltInName }: OutageAlert,
+  { name: { distinctions }, namesakes: { own, others }, wasDown }: AlertSearch,
+  labelEffect: LabelEffect,
 ): 'own' | 'other' | 'ambiguous' {
-  if (alert.hasChangedSeries === true && distinctions.length > 0) return 'ambiguous'
-  const set = labelPairs(seriesLabels).flatMap(([name]) => (effectOf(rule.query, name) === 'sets' ? [name] : []))
-  const labels = withoutLabels(seriesLabels, new Set(set))
+  if (alert.hasChangedSeries === true && others.length > 0) return 'ambiguous'
+  const effectOn = (label: string) => (rule.isBuiltIn === true ? 'keeps' : labelEffect(rule.query, label))
+  const setByQuery = labelPairs(seriesLabels).flatMap(([name]) => (effectOn(name) === 'sets' ? [name] : []))
+  const labels = withoutLabels(seriesLabels, new Set(setByQuery))
   if (distinctions.some(({ name, value }) => ![value, ''].includes(labelValue(labels, name)))) return 'other'
+
   // A namesake that came later and was removed has left no distinction. The series of a user's rule may also have
   // other labels than any target, such as a team from a join
   const isOfRemoved =
-    targetLabels !== undefined &&
-    contradict(labels, targetLabels) &&
-    (isBuiltIn || namesakes.some((other) => contradict(other, targetLabels) && !contradict(labels, other)))
+    !wasDown &&
+    own.every((target) => contradict(labels, target)) &&
+    (hasBuiltInName || others.some((target) => !contradict(labels, target)))
   if (isOfRemoved) return 'other'
+  if (others.length === 0) return 'own'
 
   const lacking = distinctions.filter(({ name }) => labelValue(labels, name) === '')
-  if (lacking.some(({ name }) => effectOf(rule.query, name) !== 'keeps')) return 'ambiguous'
+  if (lacking.some(({ name }) => effectOn(name) !== 'keeps')) return 'ambiguous'
   if (lacking.every(({ value }) => value === '')) return 'own'
-  // Without a target that lacks them too, the series comes from a recording rule, a sender or a removed target
-  const isOfNamesake = namesakes.some((other) =>
-    distinctions.every(({ name }) => labelValue(other, name) === labelValue(labels, name)),
+  // Without a target that lacks them too, the series comes from a recording rule or a sender
+  const isOfOther = others.some((target) =>
+    distinctions.every(({ name }) => labelValue(target, name) === labelValue(labels, name)),
   )
-  return isOfNamesake ? 'other' : 'ambiguous'
+  return isOfOther ? 'other' : 'ambiguous'
 }

@@ -175,6 +175,7 @@ it.each([
   ['label_replace(a, "instance", "$1", "instance", "(.*):.*") > 0', true],
   ['label_join(a, "instance", ":", "host", "port")', true],
   ['count_values by (instance) ("instance", a)', true],
+  ['count_values by (instance) ("version", a)', false],
 ])('%s may rename instances: %s', (text, expected) => {
   expect(maySetLabel(readExpression(text, features).expr, 'instance')).toBe(expected)
 })

@@ -3,7 +3,9 @@ import { openRules, statusOf } from '../../../../src/alerting/rules/rule-state.t
 import { nameOf } from '../../../../src/analysis/status-page/chosen-checks.ts'
 import { Histories } from '../../../../src/analysis/status-page/histories.ts'
 import { Observer } from '../../../../src/analysis/status-page/observer.ts'
+import { siteRules } from '../../../../src/config/built-in-rules/checks.ts'
 import { finishSteps } from '../../../../src/core/base/steps.ts'
+import { mergeLabels } from '../../../../src/core/model/labels.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { stableFeatures } from '../../../../src/promql/parse/parse.ts'
 import { sourcesOf } from '../../../../src/server/status-page/sources.ts'
@@ -141,6 +143,53 @@ it('an alert that one failure of a namesake has continued makes neither of them 
     'unknown',
     'unknown',
   ])
+})
+
+/** The state of the first target while the rule fires for a series with the labels `firing`. `_` is no sample. */
+async function stateOfFirst(present: string[][], results: [string[], string][], rule: object, firing: string[]) {
+  const withName = (more: string[]) => mergeLabels(labels, more)
+  const all = present.map((more) => ({ ...target, labels: withName(more) }))
+  const targets = { customized: () => [], all: () => all }
+  const alerts = [{ labels: withName(firing), state: 'firing' }]
+  const annotations = ['promhive_target_down', 'true']
+  const sources = {
+    ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
+    targets: () => targets,
+    ruleGroups: async () => [{ rules: [{ kind: 'alerting', name: 'Own', labels: [], annotations, alerts, ...rule }] }],
+    samples: async () =>
+      results.map(([more, minutes]) => {
+        const { times, values } = seriesOf('up', minutes)
+        const isThere = (_, index) => minutes[index] !== '_'
+        const series = ['__name__', 'up', ...withName(more)]
+        return { labels: series, times: times.filter(isThere), values: values.filter(isThere) }
+      }),
+  }
+  const services = [{ id: 'db', name: 'Database', checks: [nameOf(all[0], targets)] }]
+  const choices = { settings: { current: {} }, services: { list: () => services }, notes: { list: () => [] } }
+  const status = await new Observer(choices, sources, { of: async () => [] }, simulatedClock(nowMs)).observe()
+  return status.services[0].state
+}
+
+const [red, blue, eu, us] = [['team', 'red'], ['team', 'blue'], ['place', 'eu'], ['place', 'us']] // prettier-ignore
+const plain = { query: 'healthy == 0' }
+const { expr: builtInQuery } = siteRules({ downAfterMs: 60_000, scrapeIntervalMs: 15_000, jobs: new Set() }).find(
+  ({ name }) => name === 'SiteDown',
+)
+const builtIn = { name: 'TargetDown', query: builtInQuery, isBuiltIn: true }
+
+// prettier-ignore
+it.each([
+  ['its second place', [eu, us], [[eu, '1111'], [us, '1111']], plain, us, 'down'],
+  ['its second place, built in', [eu, us], [[eu, '1111'], [us, '1111']], builtIn, us, 'down'],
+  ['its former labels', [red], [[blue, '111___'], [red, '___111']], plain, blue, 'down'],
+  ['a team from a join', [[]], [[[], '1111']], plain, blue, 'down'],
+  ['a removed namesake', [red], [[blue, '0000__'], [red, '111111']], plain, blue, 'up'],
+  ['itself, built in', [red, blue], [[red, '1111'], [blue, '1111']], builtIn, red, 'down'],
+  ['itself without a team, built in', [[], blue], [[[], '1111'], [blue, '1111']], builtIn, [], 'down'],
+  ['a namesake, built in', [red, blue], [[red, '1111'], [blue, '1111']], builtIn, blue, 'up'],
+  ['a namesake, in a copy of a built-in rule', [red, blue], [[red, '1111']], { query: builtInQuery }, blue, 'up'],
+])('a check with an alert for %s', async (_, present, results, rule, firing, expected) => {
+  expect(await stateOfFirst(present, results, rule, firing)).toBe(expected)
 })
 
 /** Shows the target `db` of the team red. `world` has the series and the firing alerts by team, and can be changed. */

@@ -21,7 +21,7 @@ it.each([
   )
   const searchIn = (job) => ({
     name: { job, instance: 'shop', distinctions: [] },
-    namesakes: [],
+    namesakes: { own: [[]], others: [] },
     alertNames: outageAlertNames.probe,
   })
   expect(alertOf(searchIn('sites'))).toBe(expected)
@@ -32,16 +32,14 @@ const name = ['instance', 'db', 'job', 'node']
 const withTeam = (team: string) => (team === '' ? name : [...name, 'team', team])
 
 /** An alert of a series of the team `ofSeries`, from a rule that sets the team `ofRule` unless that is null. */
-function firing(query: string, ofSeries: string, ofRule: string | null, ruleName = 'TargetDown') {
+function firing(query: string, ofSeries: string, ofRule: string | null) {
   const overriddenLabels = ofRule !== null && ofSeries !== '' ? ['team', ofSeries] : undefined
   const alerts = [{ labels: withTeam(ofRule ?? ofSeries), overriddenLabels, state: 'firing' }]
   const labels = ofRule === null ? [] : ['team', ofRule]
   return outageAlerts(
     [
       {
-        rules: [
-          { kind: 'alerting', name: ruleName, query, labels, annotations: ['promhive_target_down', 'true'], alerts },
-        ],
+        rules: [{ kind: 'alerting', name: 'TargetDown', query, labels, annotations: [], alerts }],
       },
     ],
     [],
@@ -61,24 +59,11 @@ it.each([
   (team, ofSeries, ofRule, expected) => {
     const search = { name: { job: 'node', instance: 'db', distinctions: [] }, alertNames: ['TargetDown'] }
     const alertOf = firing('up == 0', ofSeries, ofRule)
-    expect(alertOf({ ...search, namesakes: [withTeam(team)], targetLabels: withTeam(team) })).toBe(expected)
+    expect(alertOf({ ...search, namesakes: { own: [withTeam(team)], others: [] } })).toBe(expected)
   },
 )
 
 const relabelled = 'label_replace(up == 0, "team", "blue", "", "")'
-
-it.each([
-  ['up == 0', ['red', 'blue'], undefined],
-  ['up == 0', ['red'], 'firing'],
-  [relabelled, ['red'], 'firing'],
-])('for red, an own alert of blue from %s, with recent targets of %j, is %s', (query, teams, expected) => {
-  const search = {
-    name: { job: 'node', instance: 'db', distinctions: [] },
-    alertNames: [],
-    namesakes: teams.map(withTeam),
-  }
-  expect(firing(query, 'blue', null, 'Own')({ ...search, targetLabels: withTeam('red') })).toBe(expected)
-})
 
 const aggregated = 'min by (job, instance) (up) == 0'
 
@@ -93,7 +78,7 @@ it.each([
   [['', 'blue'], aggregated, '', null, ['ambiguous', 'ambiguous']],
   [['red', 'blue'], aggregated, '', 'red', ['ambiguous', 'ambiguous']],
   [['red', 'blue'], 'instance:up:min == 0', '', null, ['ambiguous', 'ambiguous']],
-  [['blue'], aggregated, '', null, ['ambiguous']],
+  [['blue'], aggregated, '', null, ['firing']],
   [['red', 'blue'], relabelled, 'blue', null, ['ambiguous', 'ambiguous']],
   [['red', 'blue'], 'up == 0 or absent(up)', 'blue', null, [undefined, 'firing']],
 ])('of the teams %j, %s with a series of %j and a rule for %j is %j', (teams, query, ofSeries, ofRule, expected) => {
@@ -101,9 +86,8 @@ it.each([
   const states = teams.map((team) =>
     alertOf({
       name: { job: 'node', instance: 'db', distinctions: [{ name: 'team', value: team }] },
-      namesakes: teams.map(withTeam),
+      namesakes: { own: [withTeam(team)], others: teams.filter((other) => other !== team).map(withTeam) },
       alertNames: ['TargetDown'],
-      targetLabels: withTeam(team),
     }),
   )
   expect(states).toEqual(expected)

@@ -25,7 +25,11 @@ it('an outage follows a rename, and is not that of the target which takes the ol
   const groups = await world.run(world.server('a')!.roles.control.request(channels.ruleGroups, null))
   const alertOf = outageAlerts(groups.flat(), [], sourcesOf({ backend: {} }).labelEffect)
   const states = ['new', 'old'].map((instance) =>
-    alertOf({ name: { job: 'node', instance, distinctions: [] }, namesakes: [], alertNames: ['TargetDown'] }),
+    alertOf({
+      name: { job: 'node', instance, distinctions: [] },
+      namesakes: { own: [[]], others: [] },
+      alertNames: ['TargetDown'],
+    }),
   )
   expect(states).toEqual(['firing', undefined])
 })
