@@ -221,6 +221,8 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
       `--alertmanager.config.file=${otherHome.path}/am.yml`,
       '--alertmanager.web.listen-address=127.0.0.1:0',
       '--query.lookback-delta=10s',
+      // The alert BlindSpot outlasts its entry, and would be in the headline too
+      '--no-blind-spots.notify',
       '--web.enable-silences',
     )
     onTestFinished(() => other.stop('SIGKILL').then(() => otherHome.remove()))
