@@ -41,7 +41,7 @@ import { objectivesBackend } from '../availability/objectives.ts'
 import { maintenanceBackend, type MaintenanceDependencies } from '../maintenance/backend.ts'
 import type { AvailabilityRetention } from '../storage/availability-retention.ts'
 import { withExtension } from '../../core/model/retention/extension.ts'
-import { silencesOfAlerts, type AlertSilencesDependencies } from './alert-silences.ts'
+import { silencesOfAlerts, type AlertSilencesDependencies } from '../alertmanager/alert-silences.ts'
 import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */

@@ -190,7 +190,7 @@ applyTheme()
 followOldLink()
 addEventListener('hashchange', followOldLink)
 addEventListener('click', followLink)
-addEventListener('popstate', guardHistory)
+guardHistory()
 addEventListener('popstate', restoreScrolling)
 // The question is part of the first load, because it must also appear while the server is down
 onQuestion((question) =>

@@ -3,7 +3,7 @@
 import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
-import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
+import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../protocols/http/rules/pending-silences.ts'
 import type { AlertCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'

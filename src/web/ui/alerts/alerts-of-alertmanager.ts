@@ -3,7 +3,7 @@
 // `failed`.
 import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { IntegrationDeliveriesResponse as Integration } from '../../../../protocols/http/deliveries.ts'
-import type { SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
+import type { SilencedPendingAlert } from '../../../../protocols/http/rules/pending-silences.ts'
 import { equalMatchers, selectorText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'
 

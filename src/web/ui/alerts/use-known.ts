@@ -1,7 +1,7 @@
 // Loads the alerts and silences of the Alertmanager inside the server. Pages use them, as `known`, to explain why an
 // alert is silenced, inhibited or acknowledged.
 import { useEffect, useMemo } from 'preact/hooks'
-import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
+import { pendingSilencesPath, type SilencedPendingAlert } from '../../../../protocols/http/rules/pending-silences.ts'
 import { acknowledgementOfAlert, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'

@@ -21,31 +21,31 @@ export function readAddress(): Address {
 /** Announces changes that the application makes, for which the browser sends no `popstate`. */
 const addressEvents = new EventTarget()
 
-/** The address that the application shows. During `popstate`, `location` already has the next one. */
-let shownUrl = new URL(location.href)
-let mayLeaveUnsaved = false
-
-function announceChange(): void {
-  shownUrl = new URL(location.href)
-  addressEvents.dispatchEvent(new Event('change'))
-}
+const announceChange = (): void => void addressEvents.dispatchEvent(new Event('change'))
 
 /**
- * Must be the first listener of `popstate`. That event cannot be cancelled, so the shown address is pushed again while
- * the user is asked.
+ * Asks before the back and forward buttons leave unsaved edits. `popstate` cannot be cancelled, so the shown address is
+ * pushed again meanwhile. Call this before anything else listens to that event.
  */
-export function guardHistory(event: PopStateEvent): void {
-  if (mayLeaveUnsaved || !leavesUnsaved(shownUrl, location)) {
-    mayLeaveUnsaved = false
+export function guardHistory(): void {
+  /** During `popstate`, `location` already has the next address. */
+  let shownUrl = new URL(location.href)
+  let mayLeave = false
+  const noteShownUrl = (): void => {
     shownUrl = new URL(location.href)
-    return
+    mayLeave = false
   }
+  addressEvents.addEventListener('change', noteShownUrl)
 
-  event.stopImmediatePropagation()
-  history.pushState(null, '', shownUrl)
-  askAboutUnsaved('Leave', () => {
-    mayLeaveUnsaved = true
-    history.back()
+  addEventListener('popstate', (event) => {
+    if (mayLeave || !leavesUnsaved(shownUrl, location)) return noteShownUrl()
+
+    event.stopImmediatePropagation()
+    history.pushState(null, '', shownUrl)
+    askAboutUnsaved('Leave', () => {
+      mayLeave = true
+      history.back()
+    })
   })
 }
 

@@ -145,12 +145,7 @@ export default function SilencesPage() {
           </Button>
         )}
       </PageHeader>
-      {parameters.has('new') && !may('silence') && (
-        <Notice>
-          You cannot set or change silences, because <a href="account">your account</a> lacks the right{' '}
-          <code>silence</code>. Ask an administrator for it.
-        </Notice>
-      )}
+      {parameters.has('new') && !may('silence') && <MissingRight />}
       {isEditing && hasFormData && (
         <FormDialog
           silence={allSilences.find((silence) => silence.id === id)}
@@ -209,6 +204,13 @@ export default function SilencesPage() {
     </>
   )
 }
+
+const MissingRight = () => (
+  <Notice>
+    You cannot set or change silences, because <a href="account">your account</a> lacks the right <code>silence</code>.
+    Ask an administrator for it.
+  </Notice>
+)
 
 /** @param id the selected silence; '' if none is selected. */
 function NoSilences({ id, hasOthers }: Readonly<{ id: string; hasOthers: boolean }>) {

@@ -2,7 +2,7 @@
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { acknowledgementMarkOf } from '../../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
-import type { SilencedPendingAlert } from '../../../../protocols/http/pending-silences.ts'
+import type { SilencedPendingAlert } from '../../../../protocols/http/rules/pending-silences.ts'
 import type { DeadReceiver, Muting, SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { clockText, countText, durationText, sinceText } from '../text.ts'
 import { State } from '../design/state.tsx'

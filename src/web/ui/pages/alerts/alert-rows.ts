@@ -2,7 +2,7 @@
 //
 // A row is one alert. A line is one entry of the list: a single row, or many similar rows folded together.
 import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
-import type { SilencedPendingAlert } from '../../../../../protocols/http/pending-silences.ts'
+import type { SilencedPendingAlert } from '../../../../../protocols/http/rules/pending-silences.ts'
 import type { AlertData, RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import { alertForMs, forAnnotation } from '../../alerts/hold-duration.ts'
 import {

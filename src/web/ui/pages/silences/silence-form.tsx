@@ -190,7 +190,6 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
 
   // Only another schedule can replace a schedule
   const offeredRepeats = repeats.filter(([choice]) => choice !== 'once' || !template?.isReplaced)
-  const criticalCount = matches.matchedAlerts?.filter(({ labels }) => rankOf(labels) === criticalRank).length ?? 0
   const submitText = (): string => {
     if (template?.isReplaced) return 'Replace schedule'
     if (!isOnce) return 'Add schedule'
@@ -245,12 +244,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
       </div>
       {!isAcknowledgement && <MaintenanceInputs fields={maintenance} set={(next) => change({ maintenance: next })} />}
       <Matches {...matches} />
-      {criticalCount > 0 && (
-        <Notice>
-          This silence stops the notifications of{' '}
-          {criticalCount === 1 ? 'a critical alert' : `${criticalCount} critical alerts`}.
-        </Notice>
-      )}
+      <CriticalWarning alerts={matches.matchedAlerts ?? []} />
       <Problem text={problem} />
       <DialogActions>
         <Button onClick={() => close(nothingCreated)}>Cancel</Button>
@@ -366,6 +360,16 @@ function useMatches(text: string) {
     notificationsText: history.answer ?? '',
     requests: [alerts, history],
   }
+}
+
+function CriticalWarning({ alerts }: Readonly<{ alerts: readonly SentAlert[] }>) {
+  const count = alerts.filter(({ labels }) => rankOf(labels) === criticalRank).length
+  if (count === 0) return null
+  return (
+    <Notice>
+      This silence stops the notifications of {count === 1 ? 'a critical alert' : `${count} critical alerts`}.
+    </Notice>
+  )
 }
 
 const listedMax = 5

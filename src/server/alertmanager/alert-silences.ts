@@ -5,7 +5,7 @@ import { relabelAlerts } from '../../alerting/notifier/alert-relabel.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { compileRelabel } from '../../ingest/relabel/relabel.ts'
-import type { Loaded } from './configuration.ts'
+import type { Loaded } from '../prometheus/configuration.ts'
 
 export type AlertSilencesDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs'>

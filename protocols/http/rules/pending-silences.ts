@@ -1,5 +1,5 @@
 // The silences of pending alerts. An Alertmanager gets an alert only when it fires, so its own API cannot name them.
-import type { LabelMap } from './prometheus-responses.ts'
+import type { LabelMap } from '../prometheus-responses.ts'
 
 export const pendingSilencesPath = 'api/promhive/pending_silences'
 
