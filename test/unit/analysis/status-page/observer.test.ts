@@ -98,7 +98,7 @@ it('shows neither the outage nor the history of another team whose target has th
   ])
 })
 
-/** Shows a target for each team of `results`, while a real rule that sets the team `ofRule` fires for each team in turn. */
+/** Shows a target for each team of `results`. A real rule sets the team `ofRule`, and fires for teams in turn. */
 async function statesOfNamesakes(results: Record<string, string>, ofRule: string, firingTeams = ['blue']) {
   const labelsOf = (team: string) => (team === '' ? labels : [...labels, 'team', team])
   const all = Object.keys(results).map((team) => ({ ...target, labels: labelsOf(team) }))
