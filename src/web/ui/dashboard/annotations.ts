@@ -5,7 +5,7 @@ import type { SeriesData, WireSeries } from '../../../../protocols/http/promethe
 import type { AnnotationData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { markOf } from '../graphs/posted-annotations.ts'
 import { callApi, gapsIn, messageOf, type RequestHeaders } from '../server/api.ts'
-import { filtered } from './variables/filters.ts'
+import { filtered } from './variables/filtered-expressions.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'
 import type { Shown } from './queries.ts'

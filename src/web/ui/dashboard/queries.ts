@@ -1,6 +1,6 @@
 // The queries of a panel: expressions with all variables replaced, and the time range.
 import type { PanelData, QueryData } from '../../../../protocols/http/dashboards/dashboards.ts'
-import { filtered } from './variables/filters.ts'
+import { filtered } from './variables/filtered-expressions.ts'
 import { stepsOf, stepVariables } from './steps.ts'
 import { durationMs, timeOf, zoneOffsetMs, type RangeEdge } from '../time/times.ts'
 import { inExpression, inSettings, readable, type Scope } from './variables/variables.ts'

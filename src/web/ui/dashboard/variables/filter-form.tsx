@@ -1,7 +1,8 @@
 // The form that adds a matcher to all queries of a dashboard.
 import { useEffect, useId, useRef } from 'preact/hooks'
 import type { VariableData } from '../../../../../protocols/http/dashboards/dashboards.ts'
-import { operators, matchersOf, printFilter, withMatchers, type Filter } from './filters.ts'
+import { withMatchers } from './filtered-expressions.ts'
+import { operators, matchersOf, printFilter, type Filter } from './filters.ts'
 import styles from './dashboard-values.module.css'
 import { Button } from '../../design/button.tsx'
 import { Choice } from '../../design/choices.tsx'

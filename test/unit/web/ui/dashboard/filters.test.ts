@@ -5,12 +5,8 @@ import { allFeatures, parseExpr } from '../../../../../src/promql/parse/parse.ts
 import { selectorsOf } from '../../../../../src/promql/parse/edit.ts'
 import { printExpr } from '../../../../../src/promql/print.ts'
 import { marksOf } from '../../../../../src/web/ui/dashboard/annotations.ts'
-import {
-  matchersOf,
-  printFilter,
-  readFilter,
-  withMatchers,
-} from '../../../../../src/web/ui/dashboard/variables/filters.ts'
+import { withMatchers } from '../../../../../src/web/ui/dashboard/variables/filtered-expressions.ts'
+import { matchersOf, printFilter, readFilter } from '../../../../../src/web/ui/dashboard/variables/filters.ts'
 import { promqlTree } from '../../../../support/promql/trees.ts'
 
 it.each([
