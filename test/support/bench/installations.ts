@@ -83,6 +83,8 @@ export const installations = {
       if (isPeer) {
         writeFileSync(join(directory, 'rules.yml'), execFileSync(node, [launcher, 'rules'], { cwd: directory }))
         delete config.built_in_rules
+        // No message is sent, and older Alertmanagers lack functions that the texts use
+        writeFileSync(join(directory, 'messages.tmpl'), '')
       }
       return { ...config, scrape_configs: config.scrape_configs.filter(({ job_name }) => job_name !== 'node') }
     },
