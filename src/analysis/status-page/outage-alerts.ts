@@ -9,9 +9,7 @@ import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import type { ExporterSignal } from '../availability/source.ts'
 import { contradict, type Namesakes } from './namesakes.ts'
 import type { CheckName } from './records.ts'
-
-/** `ambiguous` is an alert that fires, but may be about another target of the same name. */
-export type AlertState = 'pending' | 'firing' | 'ambiguous'
+import type { AlertState } from './states.ts'
 
 export type AlertSearch = Readonly<{
   name: CheckName

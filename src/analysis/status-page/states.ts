@@ -5,9 +5,10 @@
 import type { ServiceState } from '../../../protocols/http/availability/status-page.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
-import type { AlertState } from './outage-alerts.ts'
 
 export type CheckState = 'up' | 'down' | 'unknown'
+/** `ambiguous` is an alert that fires, but may be about another target of the same name. */
+export type AlertState = 'pending' | 'firing' | 'ambiguous'
 
 /** The samples of one series that is 1 for a success. NaN marks its end. */
 export type Results = Readonly<{ times: Float64Array; values: Float64Array }>
