@@ -150,6 +150,8 @@ export function labelsOfCheck(check: Check): Record<string, string> {
   const options = optionsOfCheck(check)
   const labels: Record<string, string> = { [checkLabel]: 'true' }
   for (const option of allOptions) if (options[option] !== undefined) labels[optionLabels[option]] = options[option]
+  // No ranges: a node of release 0.11 would page with CheckCannotRun instead of checking the site
+  if (check.kind === 'http' && check.statuses.length > 0) labels[optionLabels.status] = check.statuses.join(',')
   return labels
 }
 

@@ -67,6 +67,11 @@ it.each([
   expect(parseCheck(address, options).problem).toContain(problem)
 })
 
+it('stores a range of statuses as a list, the only form that release 0.11 reads', () => {
+  const { value: check } = parseCheck('https://shop', { status: '200-209,401' })
+  expect(labelsOfCheck(check).__promhive_check_status__).toBe('200,201,202,203,204,205,206,207,208,209,401')
+})
+
 it('refuses a misspelled label, and ignores ordinary targets', () => {
   const labels = { __address__: 'https://shop', __promhive_check__: 'true', __promhive_check_keywort__: 'cart' }
   expect(checkOfLabels(labelsFromObject(labels)).problem).toContain('__promhive_check_keywort__')
