@@ -3,8 +3,9 @@
 import { readThreshold, type Threshold } from '../../graphs/typed-threshold.ts'
 import { stringsAndComments } from './draft-rule.ts'
 
-const timesHundred = /(?<![\w.])100\s*\*|\*\s*100(?![\d.])/
-const byHundred = /\/\s*100(?![\d.])/
+const hundred = String.raw`(?<![\w.])(?:100(?:\.0*)?|1e\+?0?2)(?![\d.])`
+const timesHundred = new RegExp(String.raw`${hundred}\s*\*|\*\s*${hundred}`)
+const byHundred = new RegExp(String.raw`/\s*${hundred}`)
 /** A quotient of series, a metric that is named as a ratio, or seconds per second. */
 const ratio = /\/\s*[a-z_(]|ratio\b|rate\(\s*\w+_seconds_total\b/i
 
