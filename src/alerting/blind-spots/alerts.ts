@@ -38,6 +38,8 @@ type Tracked = {
   awaitedSinceMs: number
   /** What was last sent; null while the server has not sent this alert. */
   sent: OutgoingAlert | null
+  /** Whether a user has dismissed or exempted the entry since it was last listed. */
+  isWaived: boolean
 }
 
 /** How long a rule gets to notice a fault: a scrape and an evaluation at the default intervals, and a reserve. */
@@ -45,8 +47,8 @@ const ruleLookbacks = 0.6
 /** An alert outlasts its entry by this time, so that a receiver that fails now and then notifies only once. */
 const keepLookbacks = 2
 /**
- * The same for the faults of the server, in intervals. It lets all nodes see that an entry has ended before one of
- * them resolves its alert.
+ * The same for the faults of the server and for waived entries, in intervals. It lets all nodes see that an entry has
+ * ended before one of them resolves its alert.
  */
 const keepIntervals = 4
 /** How long an alert lasts after that, if the server sends nothing more. */
@@ -61,6 +63,11 @@ export class BlindSpotAlerts {
     this.#deps = deps
   }
 
+  /** To be called before the checks of a round, which may end a dismissed record. */
+  noteWaivers(isWaived: (record: ReportedRecord) => boolean): void {
+    for (const tracked of this.#tracked.values()) tracked.isWaived ||= isWaived(tracked.record)
+  }
+
   /** Returns the alerts to send: those that fire, and those that have just ended. */
   update(listed: readonly ReportedRecord[], now: Now): OutgoingAlert[] {
     const { nowMs, monotonicMs } = now
@@ -69,16 +76,17 @@ export class BlindSpotAlerts {
     const byAlert = Map.groupBy(withinLimit(listed), (record) => labelsKey(alertLabelsOf(record)))
     for (const [key, records] of byAlert) {
       const record = records[0]!
-      const tracked = this.#tracked.getOrInsert(key, { record, listedAtMs: 0, awaitedSinceMs: monotonicMs, sent: null })
-      tracked.record = record
-      tracked.listedAtMs = monotonicMs
+      const listing = { record, listedAtMs: monotonicMs, isWaived: false }
+      const tracked = this.#tracked.getOrInsert(key, { ...listing, awaitedSinceMs: monotonicMs, sent: null })
+      Object.assign(tracked, listing)
       if (tracked.sent === null && !this.#isDue(tracked, now)) continue
       tracked.sent = this.#alertOf(tracked, nowMs)
       outgoing.push(tracked.sent)
     }
 
-    for (const [key, { record, listedAtMs, sent }] of this.#tracked) {
-      if (byAlert.has(key) || (sent !== null && monotonicMs - listedAtMs < this.#keepMs(record))) continue
+    for (const [key, tracked] of this.#tracked) {
+      const { listedAtMs, sent } = tracked
+      if (byAlert.has(key) || (sent !== null && monotonicMs - listedAtMs < this.#keepMs(tracked))) continue
       this.#tracked.delete(key)
       if (sent !== null) outgoing.push({ ...sent, startsAtMs: Math.min(sent.startsAtMs, nowMs), endsAtMs: nowMs })
     }
@@ -114,12 +122,13 @@ export class BlindSpotAlerts {
     return labelPairs(alertLabelsOf(record)).every(([name, value]) => ['', value].includes(labelValue(labels, name)))
   }
 
-  #keepMs({ kind }: ReportedRecord): number {
+  #keepMs({ record, isWaived }: Tracked): number {
     const { lookbackMs, intervalMs } = this.#deps
-    return Math.max(keepIntervals * intervalMs, isServerFault(kind) ? 0 : keepLookbacks * lookbackMs)
+    return Math.max(keepIntervals * intervalMs, isWaived || isServerFault(record.kind) ? 0 : keepLookbacks * lookbackMs)
   }
 
-  #alertOf({ record, sent }: Tracked, nowMs: number): OutgoingAlert {
+  #alertOf(tracked: Tracked, nowMs: number): OutgoingAlert {
+    const { record, sent } = tracked
     const { externalUrl } = this.#deps
     return {
       labels: labelsOf(record),
@@ -129,7 +138,7 @@ export class BlindSpotAlerts {
         runbook_url: `${externalUrl}/${manualLink('runbook-server#there-is-a-blind-spot')}`,
       }),
       startsAtMs: Math.min(sent?.startsAtMs ?? nowMs, nowMs),
-      endsAtMs: nowMs + this.#keepMs(record) + validityMs,
+      endsAtMs: nowMs + this.#keepMs(tracked) + validityMs,
       generatorUrl: `${externalUrl}/`,
     }
   }

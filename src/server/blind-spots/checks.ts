@@ -192,6 +192,7 @@ export class BlindSpotChecks {
     const { records, rules, scrapes, send } = this.#parts
     const { clock, disk, hive } = ports
     const round = this.#beginRound()
+    this.#alerts?.noteWaivers((record) => records.isWaived(record))
 
     this.#run('failing-receiver', () => this.#checkReceivers(round))
     this.#run('unscraped-target', () => {

@@ -120,3 +120,21 @@ describe('the alert for a fault of the server', () => {
     },
   ])('with $name', ({ expected, ...options }) => expect(run(options)).toEqual(expected))
 })
+
+it.each([
+  { end: 'a repair', isWaived: () => false, resolves: 20 },
+  { end: 'a dismissal', isWaived: (minute) => minute > 10, resolves: 11 },
+  { end: 'a dismissal whose record ends at once', isWaived: (minute) => minute === 10.25, resolves: 11 },
+  { end: 'a repair, if another entry was dismissed earlier', isWaived: (minute) => minute === 7, resolves: 20 },
+])('after $end at minute 10, the alert of a job resolves at minute $resolves', ({ isWaived, resolves }) => {
+  const record = { id: '1', kind: 'empty-job', labels: [], sinceMs: 0, report: { subject: 'job', message: '' } }
+  const alerts = new BlindSpotAlerts({ rulesReading: () => [], externalUrl: '', lookbackMs, intervalMs: 15_000 })
+  const resolutions = []
+  for (let minute = 0; minute < 30; minute += 0.25) {
+    const nowMs = minute * minuteMs
+    alerts.noteWaivers(() => isWaived(minute))
+    const sent = alerts.update(minute <= 10 ? [record] : [], { nowMs, monotonicMs: nowMs })
+    if (sent.some(({ endsAtMs }) => endsAtMs <= nowMs)) resolutions.push(minute)
+  }
+  expect(resolutions).toEqual([resolves])
+})
