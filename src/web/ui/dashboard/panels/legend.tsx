@@ -85,6 +85,7 @@ function Heading({
   return (
     <Button
       kind="plain"
+      isRepeatable
       title={`Sort ${isDescending ? 'descending' : 'ascending'}`}
       onClick={() => sort({ column, isDescending })}
     >

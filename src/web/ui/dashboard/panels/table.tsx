@@ -161,7 +161,7 @@ export default function TablePanel({ panel, answer, linking, noteDrawn }: PanelP
                     data-align={alignmentOf(item)}
                     {...(sortColumn === item && { 'aria-sort': sort.isDescending ? 'descending' : 'ascending' })}
                   >
-                    <Button kind="link" onClick={() => sortByColumn(item)}>
+                    <Button kind="link" isRepeatable onClick={() => sortByColumn(item)}>
                       {item.name.slice(0, columnNameLengthMax)}
                       {sortColumn === item && <Icon of={sort.isDescending ? ChevronDown : ChevronUp} />}
                     </Button>
