@@ -168,7 +168,7 @@ function MetricList({ metrics, filters, isLoaded, range, set: setRange }: ListPr
         ))}
       </ul>
       {shownMetrics.length > cardLimit && (
-        <Button onClick={() => setCardLimit(cardLimit + cardsAddedPerClick)}>
+        <Button isRepeatable onClick={() => setCardLimit(cardLimit + cardsAddedPerClick)}>
           Show {countText(Math.min(cardsAddedPerClick, shownMetrics.length - cardLimit))} more
         </Button>
       )}

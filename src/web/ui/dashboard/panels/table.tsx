@@ -212,7 +212,7 @@ export default function TablePanel({ panel, answer, linking, noteDrawn }: PanelP
           )}
         </table>
         {visibleRows.length > rowLimit && (
-          <Button isSmall onClick={() => setRowLimit(rowLimit + rowsAddedPerClick)}>
+          <Button isRepeatable isSmall onClick={() => setRowLimit(rowLimit + rowsAddedPerClick)}>
             Show {visibleRows.length - rowLimit} more
           </Button>
         )}

@@ -57,7 +57,7 @@ export function RemarkCard({ title, all: remarks, theirUrl = '', opens = false }
           {remarks.length > shownMax && (
             <li>
               <div>
-                <Button kind="link" onClick={() => setShownMax(shownMax + rowsPerClick)}>
+                <Button kind="link" isRepeatable onClick={() => setShownMax(shownMax + rowsPerClick)}>
                   Show {Math.min(rowsPerClick, remarks.length - shownMax)} more
                 </Button>
               </div>
