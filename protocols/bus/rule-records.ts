@@ -49,8 +49,8 @@ export type Alert = {
     | undefined
   /** The labels of its series that the rule has replaced or removed, also by the same value. Default: none. */
   overriddenLabels?: Labels | undefined
-  /** Whether another series has continued it, because they differ only in such labels. Default: no. */
-  hasChangedSeries?: boolean | undefined
+  /** The names of those that have changed while it was live, as when another series has continued it. */
+  changedLabels?: readonly string[] | undefined
   /** The severity that was set for the alert's target when results were last matched to it. Default: none. */
   targetSeverity?: string | undefined
   /** Only for an alert that has fired because a target is down. */

@@ -166,8 +166,8 @@ export type AlertStatus = Readonly<{
   presentLabels?: Labels
   /** The labels of its series that the rule has replaced or removed. Default: none. */
   overriddenLabels?: Labels
-  /** Whether another series has continued it, because they differ only in such labels. Default: no. */
-  hasChangedSeries?: boolean
+  /** The names of those that have changed while it was live, as when another series has continued it. */
+  changedLabels?: readonly string[]
   annotations: Labels
   state: 'inactive' | 'pending' | 'firing'
   activeAtMs: number

@@ -261,11 +261,7 @@ export class AlertingRule {
           existing.lastSentAtMs = null
           this.changes++
         }
-        if (!labelsEqual(existing.overriddenLabels ?? [], alert.overriddenLabels ?? [])) {
-          existing.overriddenLabels = alert.overriddenLabels
-          existing.hasChangedSeries ||= existing.renamed === undefined
-          this.changes++
-        }
+        this.#followSeries(existing, alert.overriddenLabels)
 
         Object.assign(existing, {
           seenAtMs: isUnconfirmed ? existing.seenAtMs : timeMs,
@@ -277,6 +273,18 @@ export class AlertingRule {
         this.changes++
       }
     }
+  }
+
+  /** Series that differ only in labels which the rule overrides give the same alert. */
+  #followSeries(alert: Alert, overriddenLabels: Labels | undefined): void {
+    const [before, now] = [alert.overriddenLabels ?? [], overriddenLabels ?? []]
+    if (labelsEqual(before, now)) return
+    alert.overriddenLabels = overriddenLabels
+    this.changes++
+    // A renamed target is still the same one
+    if (alert.renamed !== undefined) return
+    const changed = this.#labelNames.values().filter((name) => labelValue(before, name) !== labelValue(now, name))
+    alert.changedLabels = [...new Set([...(alert.changedLabels ?? []), ...changed])]
   }
 
   /**

@@ -218,12 +218,12 @@ function alertingStatusOf(rule: Rule, alerting: NonNullable<Rule['alerting']>): 
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue
-    const { labels, renamed, overriddenLabels, hasChangedSeries, state, activeAtMs, keepFiringSinceMs, value } = alert
+    const { labels, renamed, overriddenLabels, changedLabels, state, activeAtMs, keepFiringSinceMs, value } = alert
     alerts.push({
       labels,
       ...(renamed !== undefined && { presentLabels: renamed.labels }),
       ...(overriddenLabels !== undefined && { overriddenLabels }),
-      ...(hasChangedSeries === true && { hasChangedSeries }),
+      ...(changedLabels !== undefined && { changedLabels }),
       annotations: annotationsWithOutage(alert),
       state,
       activeAtMs,

@@ -1,7 +1,15 @@
 // Sorts the targets that have the same job and instance into those of one check, and the others.
 import { largest, smallest } from '../../core/base/extremes.ts'
-import { labelPairs, labelValue, metricNameLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import {
+  labelPairs,
+  labelValue,
+  metricName,
+  metricNameLabel,
+  withoutLabels,
+  type Labels,
+} from '../../core/model/labels.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
+import { availabilityMetrics } from '../availability/series.ts'
 import { teamOf } from '../availability/targets.ts'
 import { isAbout } from './chosen-checks.ts'
 import type { CheckName } from './records.ts'
@@ -31,7 +39,9 @@ export function namesakesOf(
   series: readonly (Results & Readonly<{ labels: Labels }>)[],
 ): Namesakes {
   const { own = [], others = [] } = Object.groupBy(targets, ({ labels }) => (isAbout(name, labels) ? 'own' : 'others'))
-  const { current = [], foreign = [] } = Object.groupBy(series, ({ labels }) =>
+  // Only `up` has exactly the labels of its target
+  const ups = series.filter(({ labels }) => metricName(labels) === availabilityMetrics.up)
+  const { current = [], foreign = [] } = Object.groupBy(ups, ({ labels }) =>
     isAbout(name, labels) && own.some((target) => !contradict(labels, target.labels)) ? 'current' : 'foreign',
   )
   // A series that ended when the check's own began is from the same target, before its labels were changed

@@ -6,6 +6,7 @@ import type { AlertStatus, RuleGroupStatus, RuleStatus } from '../../../protocol
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
 import { labelPairs, labelValue, mergeLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
+import { plainOutageMetric } from '../availability/maintenance/outage-rules.ts'
 import type { ExporterSignal } from '../availability/source.ts'
 import { contradict, type Namesakes } from './namesakes.ts'
 import type { CheckName } from './records.ts'
@@ -14,7 +15,9 @@ import type { AlertState } from './states.ts'
 export type AlertSearch = Readonly<{
   name: CheckName
   namesakes: Namesakes
-  /** The built-in alerts that report its outage. */
+  /** The metric that is 0 while it fails. */
+  metric: string
+  /** The built-in alerts that report that. */
   alertNames: readonly string[]
   /** An outage goes on under its alert when the target gets other labels. */
   wasDown: boolean
@@ -24,13 +27,7 @@ export type AlertSearch = Readonly<{
 export type LabelEffect = (query: string, label: string) => 'keeps' | 'drops' | 'sets'
 
 type AlertingRule = Extract<RuleStatus, { kind: 'alerting' }>
-type OutageAlert = Readonly<{
-  rule: AlertingRule
-  alert: AlertStatus
-  labels: Labels
-  seriesLabels: Labels
-  hasBuiltInName: boolean
-}>
+type OutageAlert = Readonly<{ rule: AlertingRule; alert: AlertStatus; labels: Labels; seriesLabels: Labels }>
 
 export function outageAlerts(
   groups: readonly RuleGroupStatus[],
@@ -43,18 +40,19 @@ export function outageAlerts(
   const alerts = trustedGroups
     .flatMap((group) => group.rules)
     .filter((rule) => rule.kind === 'alerting')
-    .filter(
-      ({ name, annotations }) => builtInNames.has(name) || labelValue(annotations, targetDownAnnotation) === 'true',
-    )
-    .flatMap((rule) => alertsOf(rule, builtInNames.has(rule.name)))
+    .filter((rule) => builtInNames.has(rule.name) || isAnnotated(rule) || plainOutageMetric(rule.query) !== undefined)
+    .flatMap(alertsOf)
   const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
 
   return (search) => {
-    const { name, alertNames } = search
+    const { name, metric, alertNames } = search
+    // TargetDown or `up == 0` for a probe says that the blackbox exporter is down, and nothing about the site
+    const reportsOutage = (rule: AlertingRule): boolean =>
+      builtInNames.has(rule.name)
+        ? alertNames.includes(rule.name)
+        : isAnnotated(rule) || plainOutageMetric(rule.query) === metric
     const candidates = (byInstance.get(name.instance) ?? []).filter(
-      // TargetDown for a probe says that the blackbox exporter is down, and nothing about the site
-      ({ rule, labels, hasBuiltInName }) =>
-        labelValue(labels, 'job') === name.job && (!hasBuiltInName || alertNames.includes(rule.name)),
+      ({ rule, labels }) => labelValue(labels, 'job') === name.job && reportsOutage(rule),
     )
     const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) => ownerOf(candidate, search, effectOf))
     if (own.some(isFiring)) return 'firing'
@@ -64,36 +62,35 @@ export function outageAlerts(
   }
 }
 
+const isAnnotated = ({ annotations }: AlertingRule): boolean => labelValue(annotations, targetDownAnnotation) === 'true'
 const isFiring = ({ alert }: OutageAlert): boolean => alert.state === 'firing'
 
-function alertsOf(rule: AlertingRule, hasBuiltInName: boolean): OutageAlert[] {
+function alertsOf(rule: AlertingRule): OutageAlert[] {
   const ofRule = new Set(labelPairs(rule.labels).map(([name]) => name))
   return rule.alerts.map((alert) => {
     const labels = alert.presentLabels ?? alert.labels
     const seriesLabels = mergeLabels(withoutLabels(labels, ofRule), alert.overriddenLabels ?? [])
-    return { rule, alert, labels, seriesLabels, hasBuiltInName }
+    return { rule, alert, labels, seriesLabels }
   })
 }
 
 function ownerOf(
-  { rule, alert, seriesLabels, hasBuiltInName }: OutageAlert,
+  { rule, alert, seriesLabels }: OutageAlert,
   { name: { distinctions }, namesakes: { own, others }, wasDown }: AlertSearch,
   labelEffect: LabelEffect,
 ): 'own' | 'other' | 'ambiguous' {
-  if (alert.hasChangedSeries === true && others.length > 0) return 'ambiguous'
-  const effectOn = (label: string) => (rule.isBuiltIn === true ? 'keeps' : labelEffect(rule.query, label))
-  const setByQuery = labelPairs(seriesLabels).flatMap(([name]) => (effectOn(name) === 'sets' ? [name] : []))
-  const labels = withoutLabels(seriesLabels, new Set(setByQuery))
+  const effectOn = (label: string): ReturnType<LabelEffect> => {
+    if (alert.changedLabels?.includes(label) === true) return 'sets'
+    return rule.isBuiltIn === true ? 'keeps' : labelEffect(rule.query, label)
+  }
+  const unreliable = labelPairs(seriesLabels).flatMap(([name]) => (effectOn(name) === 'sets' ? [name] : []))
+  const labels = withoutLabels(seriesLabels, new Set(unreliable))
   if (distinctions.some(({ name, value }) => ![value, ''].includes(labelValue(labels, name)))) return 'other'
-
-  // A namesake that came later and was removed has left no distinction. The series of a user's rule may also have
-  // other labels than any target, such as a team from a join
-  const isOfRemoved =
-    !wasDown &&
-    own.every((target) => contradict(labels, target)) &&
-    (hasBuiltInName || others.some((target) => !contradict(labels, target)))
-  if (isOfRemoved) return 'other'
   if (others.length === 0) return 'own'
+
+  // A namesake that came later and was removed has left no distinction
+  const fits = (target: Labels): boolean => !contradict(labels, target)
+  if (!wasDown && !own.some(fits) && others.some(fits)) return 'other'
 
   const lacking = distinctions.filter(({ name }) => labelValue(labels, name) === '')
   if (lacking.some(({ name }) => effectOn(name) !== 'keeps')) return 'ambiguous'

@@ -104,11 +104,12 @@ async function statesOfNamesakes(results: Record<string, string>, ofRule: string
   const all = Object.keys(results).map((team) => ({ ...target, labels: labelsOf(team) }))
   const targets = { customized: () => [], all: () => all }
   const annotations = ['promhive_target_down', 'true']
-  const options = { kind: 'alert', name: 'Own', expr: 'healthy == 0', forMs: 0, labels: ['team', ofRule], annotations }
+  const ofRuleLabels = ['cause', '', 'team', ofRule]
+  const options = { kind: 'alert', name: 'Own', expr: 'healthy == 0', forMs: 0, labels: ofRuleLabels, annotations }
   const [rule] = finishSteps(openRules({ labels: [], rules: [options] }, { features: stableFeatures, flags: {} }))
-  for (const team of firingTeams)
+  for (const [index, team] of firingTeams.entries())
     await rule.alerting.evaluate(
-      { labels: [labelsOf(team)], values: [0] },
+      { labels: [['cause', `${index}`, ...labelsOf(team)]], values: [0] },
       { timeMs: nowMs, limit: 0, expanded: () => {} },
     )
   const sources = {
@@ -136,6 +137,10 @@ it.each([
   ['names its team, and a scrape of the other has failed before', { red: '1111011', blue: '1111111' }, 'blue'],
 ])('of two namesakes, only the one with the alert is down if the rule %s', async (_, results, ofRule) => {
   expect(await statesOfNamesakes(results, ofRule)).toEqual(['up', 'down'])
+})
+
+it('another cause does not make it unclear whose alert it is', async () => {
+  expect(await statesOfNamesakes({ red: '1111111', blue: '1111000' }, 'ops', ['blue', 'blue'])).toEqual(['up', 'down'])
 })
 
 it('an alert that one failure of a namesake has continued makes neither of them down', async () => {
@@ -183,6 +188,8 @@ it.each([
   ['its second place, built in', [eu, us], [[eu, '1111'], [us, '1111']], builtIn, us, 'down'],
   ['its former labels', [red], [[blue, '111___'], [red, '___111']], plain, blue, 'down'],
   ['a team from a join', [[]], [[[], '1111']], plain, blue, 'down'],
+  ['its former labels, built in', [red], [[blue, '100___'], [red, '___111']], builtIn, blue, 'down'],
+  ["a team of the exporter's own, built in", [[]], [[[], '1111']], builtIn, blue, 'down'],
   ['a removed namesake', [red], [[blue, '0000__'], [red, '111111']], plain, blue, 'up'],
   ['itself, built in', [red, blue], [[red, '1111'], [blue, '1111']], builtIn, red, 'down'],
   ['itself without a team, built in', [[], blue], [[[], '1111'], [blue, '1111']], builtIn, [], 'down'],

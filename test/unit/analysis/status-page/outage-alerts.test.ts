@@ -8,6 +8,8 @@ const { labelEffect } = sourcesOf({ backend: {} })
 it.each([
   ['SiteDown', {}, {}, 'firing'],
   ['Own', { annotations: ['promhive_target_down', 'true'] }, {}, 'firing'],
+  ['Own', { query: 'probe_success == 0' }, {}, 'firing'],
+  ['Own', { query: 'up == 0' }, {}, undefined],
   ['CertificateExpiresSoon', {}, {}, undefined],
   ['TargetDown', { annotations: ['promhive_target_down', 'true'] }, {}, undefined],
   ['SiteDown', {}, { owner: ['team', 'a'] }, undefined],
@@ -22,6 +24,7 @@ it.each([
   const searchIn = (job) => ({
     name: { job, instance: 'shop', distinctions: [] },
     namesakes: { own: [[]], others: [] },
+    metric: 'probe_success',
     alertNames: outageAlertNames.probe,
   })
   expect(alertOf(searchIn('sites'))).toBe(expected)
@@ -55,11 +58,11 @@ it.each([
   ['shop', 'ops', null, undefined],
   ['shop', 'ops', 'shop', undefined],
 ])(
-  'for a single target of the team %j, a series of %j and a rule for %j are %s',
+  'beside a removed namesake of ops, for the team %j, a series of %j and a rule for %j are %s',
   (team, ofSeries, ofRule, expected) => {
     const search = { name: { job: 'node', instance: 'db', distinctions: [] }, alertNames: ['TargetDown'] }
     const alertOf = firing('up == 0', ofSeries, ofRule)
-    expect(alertOf({ ...search, namesakes: { own: [withTeam(team)], others: [] } })).toBe(expected)
+    expect(alertOf({ ...search, namesakes: { own: [withTeam(team)], others: [withTeam('ops')] } })).toBe(expected)
   },
 )
 
