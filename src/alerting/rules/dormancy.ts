@@ -6,14 +6,17 @@ import type { QueryVector } from './querying.ts'
 
 /** A group stays awake for this long after the last sample, so that it does not come and go with its exporter. */
 const absenceSeconds = hourMs / 1000
-/** How often an awake group checks that its metric still exists. A dormant one checks in each slot. */
-const recheckMs = 10 * minuteMs
+/** How often an awake group checks that its metric still exists. */
+const awakeRecheckMs = 10 * minuteMs
+/** A dormant one skips some slots. A query in each would take a fifth of a small server's CPU time. */
+const dormantRecheck = { slots: 4, msMax: minuteMs }
 
 export class Dormancy {
   /** False for a group that needs no metric. */
   isAbsent: boolean
   readonly #metric: string | undefined
-  #foundAtMs = -Infinity
+  /** When samples last showed whether the metric exists. */
+  #checkedAtMs = -Infinity
 
   constructor(metric: string | undefined) {
     this.#metric = metric
@@ -21,11 +24,13 @@ export class Dormancy {
   }
 
   /** Updates `isAbsent`. Never rejects: if the samples cannot be read, the metric may exist. */
-  async check(slotMs: number, query: (expr: string) => Promise<QueryVector>): Promise<void> {
-    if (this.#metric === undefined || Math.abs(slotMs - this.#foundAtMs) < recheckMs) return
+  async check(slotMs: number, intervalMs: number, query: (expr: string) => Promise<QueryVector>): Promise<void> {
+    const recheckMs = this.isAbsent ? Math.min(dormantRecheck.slots * intervalMs, dormantRecheck.msMax) : awakeRecheckMs
+    if (this.#metric === undefined || Math.abs(slotMs - this.#checkedAtMs) < recheckMs) return
 
     const result = await query(`group(last_over_time(${this.#metric}[${absenceSeconds}s]))`).catch(() => null)
-    if (result !== null && result.labels.length > 0) this.#foundAtMs = slotMs
-    this.isAbsent = result !== null && result.lacks === undefined && result.labels.length === 0
+    const isFound = result !== null && result.labels.length > 0
+    this.isAbsent = result !== null && result.lacks === undefined && !isFound
+    this.#checkedAtMs = isFound || this.isAbsent ? slotMs : -Infinity
   }
 }

@@ -153,7 +153,7 @@ export class GroupState {
     this.#records.load()
     // Recovers the alerts of an earlier program that wrote no records, such as Prometheus
     if (this.#alerts.olderSearch.isPending) await this.#alerts.olderSearch.run()
-    await this.#dormancy.check(slotMs, (expr) =>
+    await this.#dormancy.check(slotMs, this.intervalMs, (expr) =>
       this.#environment.query(expr, slotMs - this.#queryOffsetMs(), this.#abort.signal, this.#queryOrigin()),
     )
     if (this.isDormant) return this.#writeStale(slotMs)
