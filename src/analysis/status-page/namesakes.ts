@@ -1,16 +1,9 @@
 // Sorts the targets that have the same job and instance into those of one check, and the others.
 import { largest, smallest } from '../../core/base/extremes.ts'
-import {
-  labelPairs,
-  labelValue,
-  metricName,
-  metricNameLabel,
-  withoutLabels,
-  type Labels,
-} from '../../core/model/labels.ts'
+import { labelPairs, labelValue, metricName, labelsEqual, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { metadataLabels } from '../../core/model/metadata.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
 import { availabilityMetrics } from '../availability/series.ts'
-import { teamOf } from '../availability/targets.ts'
 import { isAbout } from './chosen-checks.ts'
 import type { CheckName } from './records.ts'
 import type { Results } from './states.ts'
@@ -18,18 +11,26 @@ import type { Results } from './states.ts'
 /** The labels of targets. A check has several if it is probed from several places. */
 export type Namesakes = Readonly<{ own: readonly Labels[]; others: readonly Labels[] }>
 
-/** An alert's own job and instance name its target, whose severity may change. */
-const uncomparedLabels = new Set([metricNameLabel, 'job', 'instance', 'severity'])
+/** They say nothing about which of several targets with one name is meant. A target's severity may change. */
+const uncomparedLabels = new Set([...metadataLabels, 'job', 'instance', 'severity'])
+const compared = (labels: Labels): Labels => withoutLabels(labels, uncomparedLabels)
 
-/** A series may lack a label of its target. */
-export const contradict = (seriesLabels: Labels, targetLabels: Labels): boolean =>
-  (teamOf(targetLabels) === '' && teamOf(seriesLabels) !== '') ||
-  labelPairs(withoutLabels(targetLabels, uncomparedLabels)).some(
-    ([name, value]) => ![value, ''].includes(labelValue(seriesLabels, name)),
-  )
+/** How many labels a series shares with a target; −1 if they differ in one. A series may lack some, and have more. */
+function agreement(seriesLabels: Labels, targetLabels: Labels): number {
+  const shared = labelPairs(compared(targetLabels))
+    .filter(([name]) => labelValue(seriesLabels, name) !== '')
+    .toArray()
+  return shared.every(([name, value]) => labelValue(seriesLabels, name) === value) ? shared.length : -1
+}
+
+/** Whether the labels of a series fit another target better than any of the check. */
+export function isOfOther(seriesLabels: Labels, { own, others }: Namesakes): boolean {
+  const best = (targets: readonly Labels[]) => largest([-1, ...targets.map((one) => agreement(seriesLabels, one))])
+  return best(others) > best(own)
+}
 
 /**
- * The others include removed targets, whose alerts outlast them.
+ * The others include removed targets, whose alerts outlast them, and those of agents and federated servers.
  * @param targets the present targets with the check's job and instance.
  * @param series the recent results with these two labels.
  */
@@ -42,7 +43,7 @@ export function namesakesOf(
   // Only `up` has exactly the labels of its target
   const ups = series.filter(({ labels }) => metricName(labels) === availabilityMetrics.up)
   const { current = [], foreign = [] } = Object.groupBy(ups, ({ labels }) =>
-    isAbout(name, labels) && own.some((target) => !contradict(labels, target.labels)) ? 'current' : 'foreign',
+    own.some((target) => labelsEqual(compared(labels), compared(target.labels))) ? 'current' : 'foreign',
   )
   // A series that ended when the check's own began is from the same target, before its labels were changed
   const beganMs = smallest(current.map(({ times }) => times[0]!))

@@ -20,7 +20,7 @@ import type { ExporterSignal } from '../availability/source.ts'
 import { isAbout, keyOf, presentNameOf, targetOf, targetsNamed } from './chosen-checks.ts'
 import type { Histories } from './histories.ts'
 import { printable } from './input.ts'
-import { namesakesOf } from './namesakes.ts'
+import { isOfOther, namesakesOf } from './namesakes.ts'
 import type { Notes } from './notes.ts'
 import { outageAlerts, type LabelEffect } from './outage-alerts.ts'
 import { currentMs, type PublicMaintenance, type PublicStatus } from './public-status.ts'
@@ -177,19 +177,18 @@ export class Observer {
       const ofName = (seriesByInstance.get(name.instance) ?? []).filter(
         ({ labels }) => labelValue(labels, 'job') === name.job,
       )
-      const own = ofName.filter(({ labels }) => isAbout(name, labels))
-      const byMetric = Map.groupBy(own, ({ labels }) => metricName(labels))
       const namesakes = namesakesOf(name, targetsNamed(name.job, name.instance, known), ofName)
+      const own = ofName.filter(({ labels }) => isAbout(name, labels) && !isOfOther(labels, namesakes))
+      const byMetric = Map.groupBy(own, ({ labels }) => metricName(labels))
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const series = byMetric.get(metric) ?? []
-        const alert = alertOf({ name, namesakes, metric, alertNames, wasDown })
+        const alert = alertOf({ name, namesakes, metric, alertNames })
         const past = { wasDown, observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series, ...past }, nowMs)
       }
 
-      // A scrape that returns the result of a probe succeeds even if the probe fails
-      const kind = isScraped(target.kind) && byMetric.has(availabilityMetrics.probe) ? 'probe' : target.kind
+      const kind = kindBySeries(target.kind, byMetric)
       const status = statusBy(availabilityMetrics[isScraped(kind) ? 'up' : 'probe'], outageAlertNames[kind])
       // So does the scrape of an exporter whose program is down
       const ofProgram = exporterSignals
@@ -203,6 +202,13 @@ export class Observer {
     this.#downKeys = new Set(down.map(({ chosenKey }) => chosenKey))
     return statuses
   }
+}
+
+/** A scrape that returns the result of a probe succeeds even if the probe fails. Other exporters have `/probe` too. */
+function kindBySeries(kind: ReportedKind, byMetric: ReadonlyMap<string, readonly Results[]>): ReportedKind {
+  if (byMetric.has(availabilityMetrics.probe)) return isScraped(kind) ? 'probe' : kind
+  const hasResponded = byMetric.get(availabilityMetrics.up)?.some(({ values }) => values.includes(1)) === true
+  return kind === 'probe' && hasResponded ? 'exporter' : kind
 }
 
 /** They may select a few more series than the targets have, but need only one read. */

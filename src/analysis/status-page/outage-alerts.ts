@@ -4,11 +4,12 @@
 // labels that its rule sets, such as a team to notify, say nothing about that.
 import type { AlertStatus, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
-import { labelPairs, labelValue, mergeLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
+import { labelPairs, labelsKey, labelValue, mergeLabels, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import { plainOutageMetric } from '../availability/maintenance/outage-rules.ts'
+import { availabilityMetrics } from '../availability/series.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { contradict, type Namesakes } from './namesakes.ts'
+import { isOfOther, type Namesakes } from './namesakes.ts'
 import type { CheckName } from './records.ts'
 import type { AlertState } from './states.ts'
 
@@ -19,8 +20,6 @@ export type AlertSearch = Readonly<{
   metric: string
   /** The built-in alerts that report that. */
   alertNames: readonly string[]
-  /** An outage goes on under its alert when the target gets other labels. */
-  wasDown: boolean
 }>
 
 /** What a query may do to a label of the series that it selects. */
@@ -35,25 +34,37 @@ export function outageAlerts(
   effectOf: LabelEffect,
 ): (search: AlertSearch) => AlertState | undefined {
   const builtInNames = new Set([...Object.values(outageAlertNames).flat(), ...signals.map(({ alert }) => alert)])
+  const resultMetrics = new Set([
+    availabilityMetrics.up,
+    availabilityMetrics.probe,
+    ...signals.map(({ metric }) => metric),
+  ])
   // The alerts of a paused group no longer change, and a tenant's rule must not speak for others
   const trustedGroups = groups.filter(({ pausedUntilMs, owner = [] }) => !pausedUntilMs && owner.length === 0)
   const alerts = trustedGroups
     .flatMap((group) => group.rules)
     .filter((rule) => rule.kind === 'alerting')
-    .filter((rule) => builtInNames.has(rule.name) || isAnnotated(rule) || plainOutageMetric(rule.query) !== undefined)
+    .filter(
+      (rule) =>
+        builtInNames.has(rule.name) || isAnnotated(rule) || resultMetrics.has(plainOutageMetric(rule.query) ?? ''),
+    )
     .flatMap(alertsOf)
-  const byInstance = Map.groupBy(alerts, ({ labels }) => labelValue(labels, 'instance'))
+  const byName = new Map<string, OutageAlert[]>()
+  // A rule may rename the target, or name the one that another series is about
+  for (const alert of alerts)
+    for (const key of new Set([nameKey(alert.labels), nameKey(mergeLabels(alert.labels, alert.seriesLabels))]))
+      byName.getOrInsert(key, []).push(alert)
 
   return (search) => {
     const { name, metric, alertNames } = search
     // TargetDown or `up == 0` for a probe says that the blackbox exporter is down, and nothing about the site
-    const reportsOutage = (rule: AlertingRule): boolean =>
-      builtInNames.has(rule.name)
-        ? alertNames.includes(rule.name)
-        : isAnnotated(rule) || plainOutageMetric(rule.query) === metric
-    const candidates = (byInstance.get(name.instance) ?? []).filter(
-      ({ rule, labels }) => labelValue(labels, 'job') === name.job && reportsOutage(rule),
-    )
+    const reportsOutage = (rule: AlertingRule): boolean => {
+      const plainMetric = plainOutageMetric(rule.query) ?? ''
+      if (resultMetrics.has(plainMetric)) return plainMetric === metric
+      return builtInNames.has(rule.name) ? alertNames.includes(rule.name) : isAnnotated(rule)
+    }
+    const ofName = byName.get(labelsKey([name.job, name.instance])) ?? []
+    const candidates = ofName.filter(({ rule }) => reportsOutage(rule))
     const { own = [], ambiguous = [] } = Object.groupBy(candidates, (candidate) => ownerOf(candidate, search, effectOf))
     if (own.some(isFiring)) return 'firing'
     if (ambiguous.some(isFiring)) return 'ambiguous'
@@ -63,6 +74,7 @@ export function outageAlerts(
 }
 
 const isAnnotated = ({ annotations }: AlertingRule): boolean => labelValue(annotations, targetDownAnnotation) === 'true'
+const nameKey = (labels: Labels): string => labelsKey([labelValue(labels, 'job'), labelValue(labels, 'instance')])
 const isFiring = ({ alert }: OutageAlert): boolean => alert.state === 'firing'
 
 function alertsOf(rule: AlertingRule): OutageAlert[] {
@@ -76,7 +88,7 @@ function alertsOf(rule: AlertingRule): OutageAlert[] {
 
 function ownerOf(
   { rule, alert, seriesLabels }: OutageAlert,
-  { name: { distinctions }, namesakes: { own, others }, wasDown }: AlertSearch,
+  { name: { distinctions }, namesakes }: AlertSearch,
   labelEffect: LabelEffect,
 ): 'own' | 'other' | 'ambiguous' {
   const effectOn = (label: string): ReturnType<LabelEffect> => {
@@ -86,18 +98,16 @@ function ownerOf(
   const unreliable = labelPairs(seriesLabels).flatMap(([name]) => (effectOn(name) === 'sets' ? [name] : []))
   const labels = withoutLabels(seriesLabels, new Set(unreliable))
   if (distinctions.some(({ name, value }) => ![value, ''].includes(labelValue(labels, name)))) return 'other'
-  if (others.length === 0) return 'own'
-
-  // A namesake that came later and was removed has left no distinction
-  const fits = (target: Labels): boolean => !contradict(labels, target)
-  if (!wasDown && !own.some(fits) && others.some(fits)) return 'other'
+  if (namesakes.others.length === 0) return 'own'
+  // A namesake that came later, or that this server does not scrape, has left no distinction
+  if (isOfOther(labels, namesakes)) return 'other'
 
   const lacking = distinctions.filter(({ name }) => labelValue(labels, name) === '')
   if (lacking.some(({ name }) => effectOn(name) !== 'keeps')) return 'ambiguous'
   if (lacking.every(({ value }) => value === '')) return 'own'
   // Without a target that lacks them too, the series comes from a recording rule or a sender
-  const isOfOther = others.some((target) =>
+  const hasTarget = namesakes.others.some((target) =>
     distinctions.every(({ name }) => labelValue(target, name) === labelValue(labels, name)),
   )
-  return isOfOther ? 'other' : 'ambiguous'
+  return hasTarget ? 'other' : 'ambiguous'
 }

@@ -5,9 +5,9 @@ import { labelPairs, labelsFrom, labelValue } from '../../../core/model/labels.t
 import type { OutageRule } from './window.ts'
 
 /** `up == 0` or `probe_success < 1`, with or without matchers. */
-const plainOutage = /^\s*(up|probe_success)\s*(?:\{[^{}]*\})?\s*(?:==\s*0|<\s*1|!=\s*1)\s*$/
+const plainOutage = /^\s*(\w+)\s*(?:\{[^{}]*\})?\s*(?:==\s*0|<\s*1|!=\s*1)\s*$/
 
-/** The metric of an expression that only asks whether scrapes or checks fail; undefined for all others. */
+/** The metric of an expression that only asks whether that is 0; undefined for all others. */
 export const plainOutageMetric = (expr: string): string | undefined => plainOutage.exec(expr)?.[1]
 
 export function ownOutageRules(groups: readonly RuleGroup[]): OutageRule[] {
@@ -15,7 +15,8 @@ export function ownOutageRules(groups: readonly RuleGroup[]): OutageRule[] {
     group.rules.flatMap((rule): OutageRule[] => {
       if (rule.kind !== 'alert' || rule.origin !== undefined) return []
       const isAnnotated = labelValue(rule.annotations, targetDownAnnotation) === 'true'
-      if (!isAnnotated && plainOutageMetric(rule.expr) === undefined) return []
+      const isPlain = ['up', 'probe_success'].includes(plainOutageMetric(rule.expr) ?? '')
+      if (!isAnnotated && !isPlain) return []
 
       const pairs = new Map([...labelPairs(group.labels), ...labelPairs(rule.labels), ['alertname', rule.name]])
       const fixedPairs = [...pairs].filter(([, value]) => value !== '' && !value.includes('{{'))

@@ -49,7 +49,7 @@ it.each([
     ...sourcesOf({ backend: {}, maintenance: { list: () => [] } }),
     targets: () => ({ customized: () => [], all: () => [target] }),
     ruleGroups: async () => [
-      { rules: [{ kind: 'alerting', name: 'PostgresDown', query: 'up == 0', labels: [], annotations: [], alerts }] },
+      { rules: [{ kind: 'alerting', name: 'PostgresDown', query: 'pg_up == 0', labels: [], annotations: [], alerts }] },
     ],
     samples: async ([names]) => stored.filter((series) => new RegExp(`^(${names.value})$`).test(series.labels[1])),
   }
@@ -151,9 +151,15 @@ it('an alert that one failure of a namesake has continued makes neither of them 
 })
 
 /** The state of the first target while the rule fires for a series with the labels `firing`. `_` is no sample. */
-async function stateOfFirst(present: string[][], results: [string[], string][], rule: object, firing: string[]) {
+async function stateOfFirst(
+  present: string[][],
+  results: [string[], string][],
+  rule: object,
+  firing: string[],
+  url = target.url,
+) {
   const withName = (more: string[]) => mergeLabels(labels, more)
-  const all = present.map((more) => ({ ...target, labels: withName(more) }))
+  const all = present.map((more) => ({ ...target, url, labels: withName(more) }))
   const targets = { customized: () => [], all: () => all }
   const alerts = [{ labels: withName(firing), state: 'firing' }]
   const annotations = ['promhive_target_down', 'true']
@@ -190,6 +196,9 @@ it.each([
   ['a team from a join', [[]], [[[], '1111']], plain, blue, 'down'],
   ['its former labels, built in', [red], [[blue, '100___'], [red, '___111']], builtIn, blue, 'down'],
   ["a team of the exporter's own, built in", [[]], [[[], '1111']], builtIn, blue, 'down'],
+  ["an agent's namesake", [[]], [[[], '1111111'], [eu, '0000000']], builtIn, eu, 'up'],
+  ['itself, beside that of an agent', [[]], [[[], '1111'], [eu, '1111']], builtIn, [], 'down'],
+  ['a federated namesake', [us], [[eu, '0000000'], [us, '1111111']], builtIn, eu, 'up'],
   ['a removed namesake', [red], [[blue, '0000__'], [red, '111111']], plain, blue, 'up'],
   ['itself, built in', [red, blue], [[red, '1111'], [blue, '1111']], builtIn, red, 'down'],
   ['itself without a team, built in', [[], blue], [[[], '1111'], [blue, '1111']], builtIn, [], 'down'],
@@ -197,6 +206,23 @@ it.each([
   ['a namesake, in a copy of a built-in rule', [red, blue], [[red, '1111']], { query: builtInQuery }, blue, 'up'],
 ])('a check with an alert for %s', async (_, present, results, rule, firing, expected) => {
   expect(await stateOfFirst(present, results, rule, firing)).toBe(expected)
+})
+
+it('an alert counts for the target of its series if its rule renames it', async () => {
+  const alerts = [
+    { labels: ['instance', 'Database', 'job', 'postgres'], overriddenLabels: ['instance', 'db'], state: 'firing' },
+  ]
+  expect(await stateOfFirst([[]], [[[], '1111']], { ...plain, labels: ['instance', 'Database'], alerts }, [])).toBe(
+    'down',
+  )
+})
+
+it.each([
+  ['1111', 'up'],
+  ['0000', 'unknown'],
+])('a target of /probe without probe_success, whose scrapes are %s, is %s', async (minutes, expected) => {
+  const url = 'http://exporter/probe?target=db'
+  expect(await stateOfFirst([[]], [[[], minutes]], { ...plain, alerts: [] }, [], url)).toBe(expected)
 })
 
 /** Shows the target `db` of the team red. `world` has the series and the firing alerts by team, and can be changed. */

@@ -10,6 +10,9 @@ it.each([
   ['Own', { annotations: ['promhive_target_down', 'true'] }, {}, 'firing'],
   ['Own', { query: 'probe_success == 0' }, {}, 'firing'],
   ['Own', { query: 'up == 0' }, {}, undefined],
+  ['PortDown', { query: 'probe_success == 0' }, {}, 'firing'],
+  ['Own', { query: 'up == 0', annotations: ['promhive_target_down', 'true'] }, {}, undefined],
+  ['Own', { query: 'healthy == 0' }, {}, undefined],
   ['CertificateExpiresSoon', {}, {}, undefined],
   ['TargetDown', { annotations: ['promhive_target_down', 'true'] }, {}, undefined],
   ['SiteDown', {}, { owner: ['team', 'a'] }, undefined],
@@ -60,7 +63,7 @@ it.each([
 ])(
   'beside a removed namesake of ops, for the team %j, a series of %j and a rule for %j are %s',
   (team, ofSeries, ofRule, expected) => {
-    const search = { name: { job: 'node', instance: 'db', distinctions: [] }, alertNames: ['TargetDown'] }
+    const search = { name: { job: 'node', instance: 'db', distinctions: [] }, metric: 'up', alertNames: ['TargetDown'] }
     const alertOf = firing('up == 0', ofSeries, ofRule)
     expect(alertOf({ ...search, namesakes: { own: [withTeam(team)], others: [withTeam('ops')] } })).toBe(expected)
   },
@@ -90,6 +93,7 @@ it.each([
     alertOf({
       name: { job: 'node', instance: 'db', distinctions: [{ name: 'team', value: team }] },
       namesakes: { own: [withTeam(team)], others: teams.filter((other) => other !== team).map(withTeam) },
+      metric: 'up',
       alertNames: ['TargetDown'],
     }),
   )
