@@ -8,8 +8,8 @@ import type { QueryVector } from './querying.ts'
 const absenceSeconds = hourMs / 1000
 /** How often an awake group checks that its metric still exists. */
 const awakeRecheckMs = 10 * minuteMs
-/** A dormant one skips some slots. A query in each would take a fifth of a small server's CPU time. */
-const dormantRecheck = { slots: 4, msMax: minuteMs }
+/** A dormant one skips a short slot. A query in each would take a fifth of a small server's CPU time. */
+const dormantRecheck = { slots: 2, msMax: 30_000 }
 
 export class Dormancy {
   /** False for a group that needs no metric. */

@@ -15,9 +15,9 @@ async function secondsOfQueries(interval: number) {
 }
 
 it.each([
-  [5, [0, 20, 40, 60, 80]],
-  [15, [0, 60, 120]],
-  [30, [0, 60, 120]],
+  [5, [0, 10, 20, 30, 40, 50, 60, 70]],
+  [15, [0, 30, 60, 90]],
+  [30, [0, 30, 60, 90]],
   [120, [0, 120]],
 ])('with an interval of %d s, a dormant group looks for its metric at %j', async (interval, expected) => {
   expect(await secondsOfQueries(interval)).toEqual(expected)
