@@ -23,6 +23,9 @@ function agreement(seriesLabels: Labels, targetLabels: Labels): number {
   return shared.every(([name, value]) => labelValue(seriesLabels, name) === value) ? shared.length : -1
 }
 
+export const contradictsOwn = (seriesLabels: Labels, { own }: Namesakes): boolean =>
+  own.every((target) => agreement(seriesLabels, target) < 0)
+
 /** Whether the labels of a series fit another target better than any of the check. */
 export function isOfOther(seriesLabels: Labels, { own, others }: Namesakes): boolean {
   const best = (targets: readonly Labels[]) => largest([-1, ...targets.map((one) => agreement(seriesLabels, one))])

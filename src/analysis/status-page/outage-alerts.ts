@@ -9,7 +9,7 @@ import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import { plainOutageMetric } from '../availability/maintenance/outage-rules.ts'
 import { availabilityMetrics } from '../availability/series.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { isOfOther, type Namesakes } from './namesakes.ts'
+import { contradictsOwn, isOfOther, type Namesakes } from './namesakes.ts'
 import type { CheckName } from './records.ts'
 import type { AlertState } from './states.ts'
 
@@ -20,6 +20,7 @@ export type AlertSearch = Readonly<{
   metric: string
   /** The built-in alerts that report that. */
   alertNames: readonly string[]
+  wasDown: boolean
 }>
 
 /** What a query may do to a label of the series that it selects. */
@@ -49,11 +50,9 @@ export function outageAlerts(
         builtInNames.has(rule.name) || isAnnotated(rule) || resultMetrics.has(plainOutageMetric(rule.query) ?? ''),
     )
     .flatMap(alertsOf)
-  const byName = new Map<string, OutageAlert[]>()
-  // A rule may rename the target, or name the one that another series is about
-  for (const alert of alerts)
-    for (const key of new Set([nameKey(alert.labels), nameKey(mergeLabels(alert.labels, alert.seriesLabels))]))
-      byName.getOrInsert(key, []).push(alert)
+  const byName = Map.groupBy(alerts, ({ labels }) =>
+    labelsKey([labelValue(labels, 'job'), labelValue(labels, 'instance')]),
+  )
 
   return (search) => {
     const { name, metric, alertNames } = search
@@ -74,7 +73,6 @@ export function outageAlerts(
 }
 
 const isAnnotated = ({ annotations }: AlertingRule): boolean => labelValue(annotations, targetDownAnnotation) === 'true'
-const nameKey = (labels: Labels): string => labelsKey([labelValue(labels, 'job'), labelValue(labels, 'instance')])
 const isFiring = ({ alert }: OutageAlert): boolean => alert.state === 'firing'
 
 function alertsOf(rule: AlertingRule): OutageAlert[] {
@@ -88,7 +86,7 @@ function alertsOf(rule: AlertingRule): OutageAlert[] {
 
 function ownerOf(
   { rule, alert, seriesLabels }: OutageAlert,
-  { name: { distinctions }, namesakes }: AlertSearch,
+  { name: { distinctions }, namesakes, wasDown }: AlertSearch,
   labelEffect: LabelEffect,
 ): 'own' | 'other' | 'ambiguous' {
   const effectOn = (label: string): ReturnType<LabelEffect> => {
@@ -99,6 +97,8 @@ function ownerOf(
   const labels = withoutLabels(seriesLabels, new Set(unreliable))
   if (distinctions.some(({ name, value }) => ![value, ''].includes(labelValue(labels, name)))) return 'other'
   if (namesakes.others.length === 0) return 'own'
+  // An outage goes on under its alert when the target gets other labels, also those that it had before
+  if (wasDown && contradictsOwn(labels, namesakes) && distinctions.length === 0) return 'own'
   // A namesake that came later, or that this server does not scrape, has left no distinction
   if (isOfOther(labels, namesakes)) return 'other'
 

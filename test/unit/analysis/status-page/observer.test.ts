@@ -208,13 +208,11 @@ it.each([
   expect(await stateOfFirst(present, results, rule, firing)).toBe(expected)
 })
 
-it('an alert counts for the target of its series if its rule renames it', async () => {
+it('an alert does not count for the target of its series if its rule names another', async () => {
   const alerts = [
-    { labels: ['instance', 'Database', 'job', 'postgres'], overriddenLabels: ['instance', 'db'], state: 'firing' },
+    { labels: ['instance', 'cache', 'job', 'postgres'], overriddenLabels: ['instance', 'db'], state: 'firing' },
   ]
-  expect(await stateOfFirst([[]], [[[], '1111']], { ...plain, labels: ['instance', 'Database'], alerts }, [])).toBe(
-    'down',
-  )
+  expect(await stateOfFirst([[]], [[[], '1111']], { ...plain, labels: ['instance', 'cache'], alerts }, [])).toBe('up')
 })
 
 it.each([
@@ -292,6 +290,14 @@ it('an outage goes on when its target gets another team', async () => {
   expect(await state()).toBe('down')
   world.firing = []
   expect(await state()).toBe('down')
+})
+
+it('an outage goes on when its target gets its former team back', async () => {
+  const world = { team: 'blue', results: { blue: '1110000' }, firing: ['blue'] }
+  const observer = observerOfRed(world)
+  expect((await observer.observe()).services[0].state).toBe('down')
+  Object.assign(world, { team: 'red', results: { red: '11111111', blue: '1110000' } })
+  expect((await observer.observe()).services[0].state).toBe('down')
 })
 
 it('a removed check keeps its own history beside a later namesake', async () => {
