@@ -1,5 +1,5 @@
 // Sorts the targets that have the same job and instance into those of one check, and the others.
-import { largest, smallest } from '../../core/base/extremes.ts'
+import { largest } from '../../core/base/extremes.ts'
 import { labelPairs, labelValue, metricName, labelsEqual, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
 import type { KnownTarget } from '../../core/model/targets/lookup.ts'
@@ -23,9 +23,6 @@ function agreement(seriesLabels: Labels, targetLabels: Labels): number {
   return shared.every(([name, value]) => labelValue(seriesLabels, name) === value) ? shared.length : -1
 }
 
-export const contradictsOwn = (seriesLabels: Labels, { own }: Namesakes): boolean =>
-  own.every((target) => agreement(seriesLabels, target) < 0)
-
 /** Whether the labels of a series fit another target better than any of the check. */
 export function isOfOther(seriesLabels: Labels, { own, others }: Namesakes): boolean {
   const best = (targets: readonly Labels[]) => largest([-1, ...targets.map((one) => agreement(seriesLabels, one))])
@@ -48,11 +45,18 @@ export function namesakesOf(
   const { current = [], foreign = [] } = Object.groupBy(ups, ({ labels }) =>
     own.some((target) => labelsEqual(compared(labels), compared(target.labels))) ? 'current' : 'foreign',
   )
-  // A series that ended when the check's own began is from the same target, before its labels were changed
-  const beganMs = smallest(current.map(({ times }) => times[0]!))
-  const overlapMsMin = largest([0, ...own.map(({ intervalMs }) => intervalMs)])
-  const concurrent = foreign.filter(({ times, values }) =>
-    times.some((timeMs, index) => timeMs > beganMs + overlapMsMin && !Number.isNaN(values[index])),
-  )
+  // A series that only fills a gap in the check's own is from the same target, while it had other labels
+  const intervalMs = largest(own.map((target) => target.intervalMs))
+  const concurrent = foreign.filter((other) => current.some((series) => runsBeside(other, series, intervalMs)))
   return { own: own.map(({ labels }) => labels), others: [...others, ...concurrent].map(({ labels }) => labels) }
+}
+
+/** Whether a sample of `other` lies between two successive results of `series`. */
+function runsBeside(other: Results, series: Results, intervalMs: number): boolean {
+  const isResult = (index: number): boolean => !Number.isNaN(series.values[index])
+  return other.times.some((timeMs, index) => {
+    const next = series.times.findIndex((ownMs) => ownMs >= timeMs)
+    if (next < 1 || Number.isNaN(other.values[index]) || !isResult(next - 1) || !isResult(next)) return false
+    return series.times[next]! - series.times[next - 1]! < 2 * intervalMs
+  })
 }

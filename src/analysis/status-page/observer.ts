@@ -183,7 +183,7 @@ export class Observer {
       const wasDown = this.#downKeys.has(target.chosenKey)
       const statusBy = (metric: string, alertNames: readonly string[]): CheckStatus => {
         const series = byMetric.get(metric) ?? []
-        const alert = alertOf({ name, namesakes, metric, alertNames, wasDown })
+        const alert = alertOf({ name, namesakes, metric, alertNames })
         const past = { wasDown, observedSinceMs: this.#observedSinceMs }
         return checkStatus({ target, alert, series, ...past }, nowMs)
       }

@@ -9,7 +9,7 @@ import { outageAlertNames } from '../availability/maintenance/coverage.ts'
 import { plainOutageMetric } from '../availability/maintenance/outage-rules.ts'
 import { availabilityMetrics } from '../availability/series.ts'
 import type { ExporterSignal } from '../availability/source.ts'
-import { contradictsOwn, isOfOther, type Namesakes } from './namesakes.ts'
+import { isOfOther, type Namesakes } from './namesakes.ts'
 import type { CheckName } from './records.ts'
 import type { AlertState } from './states.ts'
 
@@ -20,7 +20,6 @@ export type AlertSearch = Readonly<{
   metric: string
   /** The built-in alerts that report that. */
   alertNames: readonly string[]
-  wasDown: boolean
 }>
 
 /** What a query may do to a label of the series that it selects. */
@@ -86,7 +85,7 @@ function alertsOf(rule: AlertingRule): OutageAlert[] {
 
 function ownerOf(
   { rule, alert, seriesLabels }: OutageAlert,
-  { name: { distinctions }, namesakes, wasDown }: AlertSearch,
+  { name: { distinctions }, namesakes }: AlertSearch,
   labelEffect: LabelEffect,
 ): 'own' | 'other' | 'ambiguous' {
   const effectOn = (label: string): ReturnType<LabelEffect> => {
@@ -97,8 +96,6 @@ function ownerOf(
   const labels = withoutLabels(seriesLabels, new Set(unreliable))
   if (distinctions.some(({ name, value }) => ![value, ''].includes(labelValue(labels, name)))) return 'other'
   if (namesakes.others.length === 0) return 'own'
-  // An outage goes on under its alert when the target gets other labels, also those that it had before
-  if (wasDown && contradictsOwn(labels, namesakes) && distinctions.length === 0) return 'own'
   // A namesake that came later, or that this server does not scrape, has left no distinction
   if (isOfOther(labels, namesakes)) return 'other'
 

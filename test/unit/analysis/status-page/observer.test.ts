@@ -199,6 +199,8 @@ it.each([
   ["an agent's namesake", [[]], [[[], '1111111'], [eu, '0000000']], builtIn, eu, 'up'],
   ['itself, beside that of an agent', [[]], [[[], '1111'], [eu, '1111']], builtIn, [], 'down'],
   ['a federated namesake', [us], [[eu, '0000000'], [us, '1111111']], builtIn, eu, 'up'],
+  ['a team that it had for a while', [red], [[red, '11____1'], [blue, '__1000_']], builtIn, blue, 'down'],
+  ['a label that it had for a while', [[]], [[[], '11____1'], [blue, '__1000_']], plain, blue, 'down'],
   ['a removed namesake', [red], [[blue, '0000__'], [red, '111111']], plain, blue, 'up'],
   ['itself, built in', [red, blue], [[red, '1111'], [blue, '1111']], builtIn, red, 'down'],
   ['itself without a team, built in', [[], blue], [[[], '1111'], [blue, '1111']], builtIn, [], 'down'],
@@ -292,12 +294,12 @@ it('an outage goes on when its target gets another team', async () => {
   expect(await state()).toBe('down')
 })
 
-it('an outage goes on when its target gets its former team back', async () => {
-  const world = { team: 'blue', results: { blue: '1110000' }, firing: ['blue'] }
+it("a target recovers although a federated namesake's alert goes on", async () => {
+  const world = { team: 'red', results: { red: '1110000', blue: '0000000' }, firing: ['red', 'blue'] }
   const observer = observerOfRed(world)
   expect((await observer.observe()).services[0].state).toBe('down')
-  Object.assign(world, { team: 'red', results: { red: '11111111', blue: '1110000' } })
-  expect((await observer.observe()).services[0].state).toBe('down')
+  Object.assign(world, { results: { red: '1000011', blue: '0000000' }, firing: ['blue'] })
+  expect((await observer.observe()).services[0].state).toBe('up')
 })
 
 it('a removed check keeps its own history beside a later namesake', async () => {
