@@ -150,9 +150,10 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
     expect(arcs[1] / arcs[0]).toBeCloseTo(1 / 3)
     await eventually(() => texts(tile('bargauge').locator('[data-value]'))).toEqual(['busy 450', 'idle 150'])
     await eventually(() => texts(tile('piechart').locator('li'))).toEqual(['busy 450 75%', 'idle 150 25%'])
-    await eventually(async () =>
-      (await texts(tile('table').locator('tbody tr'))).sort(),
-    ).toEqual(['200 95 req/s', '500 5 req/s'])
+    await eventually(async () => (await texts(tile('table').locator('tbody tr'))).sort()).toEqual([
+      '200 95 req/s',
+      '500 5 req/s',
+    ])
     await eventually(() => texts(tile('state-timeline').locator('[data-value]'))).toEqual(['cache 0', 'db 1'])
     const colors = await tile('state-timeline')
       .locator('[data-value] i')
