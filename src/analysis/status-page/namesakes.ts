@@ -51,12 +51,13 @@ export function namesakesOf(
   return { own: own.map(({ labels }) => labels), others: [...others, ...concurrent].map(({ labels }) => labels) }
 }
 
-/** Whether a sample of `other` lies between two successive results of `series`. */
+/** Whether samples of `other` lie between successive results of `series`. One may, while its labels are changed. */
 function runsBeside(other: Results, series: Results, intervalMs: number): boolean {
   const isResult = (index: number): boolean => !Number.isNaN(series.values[index])
-  return other.times.some((timeMs, index) => {
+  const between = other.times.filter((timeMs, index) => {
     const next = series.times.findIndex((ownMs) => ownMs >= timeMs)
     if (next < 1 || Number.isNaN(other.values[index]) || !isResult(next - 1) || !isResult(next)) return false
     return series.times[next]! - series.times[next - 1]! < 2 * intervalMs
   })
+  return between.length > 1
 }

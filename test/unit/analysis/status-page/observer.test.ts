@@ -201,6 +201,7 @@ it.each([
   ['a federated namesake', [us], [[eu, '0000000'], [us, '1111111']], builtIn, eu, 'up'],
   ['a team that it had for a while', [red], [[red, '11____1'], [blue, '__1000_']], builtIn, blue, 'down'],
   ['a label that it had for a while', [[]], [[[], '11____1'], [blue, '__1000_']], plain, blue, 'down'],
+  ['its former labels, after a brief overlap', [red], [[blue, '1111__'], [red, '__1111']], plain, blue, 'down'],
   ['a removed namesake', [red], [[blue, '0000__'], [red, '111111']], plain, blue, 'up'],
   ['itself, built in', [red, blue], [[red, '1111'], [blue, '1111']], builtIn, red, 'down'],
   ['itself without a team, built in', [[], blue], [[[], '1111'], [blue, '1111']], builtIn, [], 'down'],
