@@ -277,7 +277,8 @@ export class AlertingRule {
 
   /** Series that differ only in labels which the rule overrides give the same alert. */
   #followSeries(alert: Alert, overriddenLabels: Labels | undefined): void {
-    const [before, now] = [alert.overriddenLabels ?? [], overriddenLabels ?? []]
+    const before = alert.overriddenLabels ?? []
+    const now = overriddenLabels ?? []
     if (labelsEqual(before, now)) return
     alert.overriddenLabels = overriddenLabels
     this.changes++
