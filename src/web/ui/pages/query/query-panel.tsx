@@ -51,7 +51,7 @@ type PanelProps = {
   prefix: string
   /** Writes parameters of this panel. With `replace`, the browser's history gets no new entry. */
   set: (values: PanelValues, replace?: boolean) => void
-  /** Is told the times of the results in view; null if there are none for the present request. */
+  /** Called with the times of the results in view; null if there are none for the present request. */
   reportTimes: (times: Times | null) => void
   /** Removes the panel; null if it cannot be removed. */
   remove: (() => void) | null
