@@ -99,11 +99,11 @@ describe.skipIf(natsMissing)('the commands of docker-compose.yml', { timeout: 12
     })
     await expect.poll(() => get(at('alertmanager-2', 9093), '/api/v2/silences'), { timeout: 60_000 }).toHaveLength(1)
 
-    // A peer that is admitted gets the silences when it joins
+    // Peers join in the background. The strangers start first, so they have had more time than the friend
     const strangers = await Promise.all([[], [`--cluster.secret-file=${otherSecret}`]].map(startStranger))
-    for (const stranger of strangers) expect(await get(stranger, '/api/v2/silences')).toEqual([])
-    expect((await get(at('alertmanager', 9093), '/api/v2/status')).cluster.peers).toHaveLength(2)
     const friend = await startStranger([`--cluster.secret-file=${volumeFile('gossip-secret/secret')}`], 2)
-    expect(await get(friend, '/api/v2/silences')).toHaveLength(1)
+    await expect.poll(() => get(friend, '/api/v2/silences'), { timeout: 60_000 }).toHaveLength(1)
+    for (const stranger of strangers) expect(await get(stranger, '/api/v2/silences')).toEqual([])
+    expect((await get(at('alertmanager', 9093), '/api/v2/status')).cluster.peers).toHaveLength(3)
   })
 })
