@@ -41,7 +41,7 @@ COPY scripts/build/notices/nats-server.txt /promhive/nats-server.LICENSE
 COPY --chown=node:node examples /promhive/examples
 COPY docs/migration.md /promhive/docs/
 COPY image /promhive/image
-ARG VERSION=0.11.0
+ARG VERSION=0.12.0
 ARG REVISION=""
 # As in Prometheus' images, `nobody` is also a group, and has its files, such as .aws/, in /home
 RUN groupadd --non-unique --gid 65534 nobody && usermod --home /home nobody \

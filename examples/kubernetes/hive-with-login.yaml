@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -38,9 +38,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -67,9 +67,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -94,9 +94,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -122,9 +122,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   maxUnavailable: 1
   selector:
@@ -143,9 +143,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   maxUnavailable: 1
   selector:
@@ -164,9 +164,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   maxUnavailable: 1
   selector:
@@ -186,9 +186,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -200,9 +200,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -214,9 +214,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -229,9 +229,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -279,9 +279,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 data:
   prometheus.yml: |
     alerting:
@@ -519,9 +519,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -552,9 +552,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
   # An upgrade checks that its pods can work with these
   annotations:
     promhive.io/login: required
@@ -599,9 +599,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3719,9 +3719,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3744,9 +3744,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3794,9 +3794,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3847,9 +3847,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3863,9 +3863,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3879,9 +3879,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 ---
@@ -3895,9 +3895,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [promhive], verbs: [get] }
 ---
@@ -3911,9 +3911,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3928,9 +3928,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   type: ClusterIP
   selector: 
@@ -3952,9 +3952,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3977,9 +3977,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -4001,9 +4001,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   type: ClusterIP
   selector: 
@@ -4026,9 +4026,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -4050,9 +4050,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   selector:
     matchLabels: 
@@ -4067,9 +4067,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       automountServiceAccountToken: false
       
@@ -4130,9 +4130,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 1
   selector:
@@ -4146,9 +4146,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -4199,9 +4199,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 2
   serviceName: promhive-alertmanager-peers
@@ -4217,9 +4217,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -4244,7 +4244,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.11.0
+          image: promhive:0.12.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4323,9 +4323,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 3
   serviceName: promhive-nats
@@ -4341,9 +4341,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: nats
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
       annotations:
         # NATS reads its configuration only at the start, so a change must restart the pods
         promhive.io/max-file: "8589934592"
@@ -4466,9 +4466,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 3
   serviceName: promhive-nodes
@@ -4484,9 +4484,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 3600
@@ -4522,7 +4522,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.11.0
+          image: promhive:0.12.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

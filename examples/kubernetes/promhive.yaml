@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -38,9 +38,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -67,9 +67,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   policyTypes: [Ingress]
   podSelector:
@@ -95,9 +95,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -109,9 +109,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -123,9 +123,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -138,9 +138,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -188,9 +188,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 data:
   prometheus.yml: |
     alerting:
@@ -427,9 +427,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -460,9 +460,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3580,9 +3580,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3605,9 +3605,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3655,9 +3655,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3708,9 +3708,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3724,9 +3724,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3740,9 +3740,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3757,9 +3757,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   type: ClusterIP
   selector: 
@@ -3781,9 +3781,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3806,9 +3806,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   type: ClusterIP
   selector: 
@@ -3831,9 +3831,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3855,9 +3855,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   selector:
     matchLabels: 
@@ -3872,9 +3872,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       automountServiceAccountToken: false
       
@@ -3935,9 +3935,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 1
   selector:
@@ -3951,9 +3951,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -4004,9 +4004,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 1
   serviceName: promhive-alertmanager-peers
@@ -4022,9 +4022,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -4049,7 +4049,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.11.0
+          image: promhive:0.12.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4124,9 +4124,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/version: "0.12.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.11.0
+    helm.sh/chart: promhive-0.12.0
 spec:
   replicas: 1
   serviceName: promhive-nodes
@@ -4142,9 +4142,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.11.0"
+        app.kubernetes.io/version: "0.12.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.11.0
+        helm.sh/chart: promhive-0.12.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 120
@@ -4170,7 +4170,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.11.0
+          image: promhive:0.12.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
