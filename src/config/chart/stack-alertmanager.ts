@@ -9,7 +9,8 @@ const stackDefaults: Values = {
     {
       source_matchers: ['severity = critical'],
       target_matchers: ['severity =~ warning|info'],
-      equal: ['namespace', 'alertname'],
+      // The stack lacks `subject`, without which one critical `BlindSpot` would hide all others
+      equal: ['namespace', 'alertname', 'subject'],
     },
     {
       source_matchers: ['severity = warning'],

@@ -131,6 +131,7 @@ it("an Alertmanager configuration has the stack's defaults, and none of ours", (
     routes: [],
   })
   expect(config.inhibit_rules).toContainEqual({ target_matchers: ['alertname = InfoInhibitor'] })
+  expect(config.inhibit_rules[0].equal).toEqual(['namespace', 'alertname', 'subject'])
   const stringConfig =
     'route: {receiver: a}\nreceivers: [{name: a, slack_configs: [{text: \'{{ "{{" }} .Status }}\'}]}]'
   expect(
