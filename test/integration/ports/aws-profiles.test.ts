@@ -67,6 +67,15 @@ it('runs credential_process, also as the source of a role', async () => {
   expect(calls).toEqual(['AssumeRole by PROGRAM', 'AssumeRole by PROGRAM'])
 })
 
+it('prefers SSO to credential_process in the same profile, as Prometheus does', async () => {
+  const { home, logIn } = await machine()
+  const program = `credential_process = ${keyProgram('PROGRAM')}`
+  expect(await logIn(ssoProfile(home, 'READER').replace('[default]', `[default]\n${program}`))).toBe('READER')
+  expect(await logIn(`${ssoProfile(home, 'READER').replace('[default]', '[profile p]')}[default]\n${program}`)).toBe(
+    'PROGRAM',
+  )
+})
+
 it('assumes a role with credential_source or a web identity', async () => {
   const { home, calls, logIn } = await machine()
   expect(await logIn('[default]\nrole_arn = A\ncredential_source = Ec2InstanceMetadata')).toBe('A')

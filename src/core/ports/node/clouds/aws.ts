@@ -10,6 +10,7 @@ type Identity = Readonly<{ accessKeyId: string; secretAccessKey: string; session
 
 /** As in AWS' SDK for Go. */
 const programTimeoutMs = 60_000
+const ssoKey = /^sso_(session|start_url|region|account_id|role_name)$/
 
 export async function profileKeys(profile: AwsProfile): Promise<ReadonlyMap<string, string>> {
   const profiles = await parseKnownFiles(supplyFiles(profile))
@@ -17,14 +18,24 @@ export async function profileKeys(profile: AwsProfile): Promise<ReadonlyMap<stri
 }
 
 export async function logIn(profile: AwsProfile, send: SendLogin): Promise<AwsSession> {
+  // If a profile has both, the library prefers `credential_process`, and AWS' SDK for Go prefers SSO
+  const usesSso = (await profileKeys(profile)).keys().some((key) => ssoKey.test(key))
   const provider = fromIni({
-    ...supplyFiles(profile),
+    ...supplyFiles(usesSso ? withoutPrograms(profile) : profile),
     profile: escapeName(profile.name),
     // With `credential_source`, the library would go on to assume the role
     roleAssumer: async (source) => source,
     clientConfig: { requestHandler: { handle: (request: HttpRequest) => handle(request, send) }, maxAttempts: 1 },
   })
   return toSession(await provider())
+}
+
+function withoutPrograms({ config, credentials, ...profile }: AwsProfile): AwsProfile {
+  const strip = (file: AwsProfile['config']): AwsProfile['config'] => ({
+    ...file,
+    text: file.text.replace(/^[ \t]*credential_process[ \t]*=.*/gim, ''),
+  })
+  return { ...profile, config: strip(config), credentials: strip(credentials) }
 }
 
 /**
