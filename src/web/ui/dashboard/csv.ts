@@ -2,7 +2,7 @@
 //
 // Tables and single values have the texts of the screen. Where these round a number or hide it, a further column has
 // the exact one. Graphs have exact numbers, unless the panel maps a value to a text.
-import { csvText } from '../../../../protocols/http/csv.ts'
+import { csvText, type CsvCell } from '../../../../protocols/http/csv.ts'
 import { dateText } from '../time/date-format.ts'
 import { mappedText, valueText, type Item, type Single } from './fields.ts'
 import { isTimeSeries, joined, type Field, type Frame } from './frames.ts'
@@ -15,7 +15,7 @@ export type Drawn = Readonly<
   | { kind: 'singles'; singles: readonly Pick<Single, 'name' | 'value' | 'item'>[] }
 >
 
-type Column = Readonly<{ title: string; texts: readonly string[] }>
+type Column = Readonly<{ title: string; texts: readonly CsvCell[] }>
 
 export function csvOf(drawn: Drawn): string {
   switch (drawn.kind) {
@@ -35,17 +35,25 @@ export function csvOf(drawn: Drawn): string {
   }
 }
 
-type ValueColumn = Readonly<{ title: string; cells: readonly Pick<Single, 'value' | 'item'>[] }>
+type ValueCell = Pick<Single, 'value' | 'item'>
+type ValueColumn = Readonly<{ title: string; cells: readonly ValueCell[] }>
+
+const shownText = ({ value, item }: ValueCell): string =>
+  valueText(value, { noValue: '', ...item.display }, item.field.kind)
+
+function shownCell(cell: ValueCell): CsvCell {
+  const { value, item } = cell
+  const text = shownText(cell)
+  const isUsersText = value === null || text === value || mappedText(value, item.display) !== null
+  return isUsersText ? text : { quantity: text }
+}
 
 /** The `leading` columns, then the values as they are shown, and then the exact numbers where these differ. */
 function formattedCsv(leading: readonly Column[], columns: readonly ValueColumn[]): string {
-  const shown = columns.map(({ title, cells }) => ({
-    title,
-    texts: cells.map(({ value, item }) => valueText(value, { noValue: '', ...item.display }, item.field.kind)),
-  }))
-  const exact = columns.flatMap(({ title, cells }, column) => {
+  const shown = columns.map(({ title, cells }) => ({ title, texts: cells.map(shownCell) }))
+  const exact = columns.flatMap(({ title, cells }) => {
     const texts = cells.map(({ value, item }) => (item.field.kind === 'number' ? String(value ?? '') : ''))
-    const differs = texts.some((text, row) => text !== '' && text !== shown[column]!.texts[row])
+    const differs = texts.some((text, row) => text !== '' && text !== shownText(cells[row]!))
     return differs ? [{ title: `${title} (exact)`, texts }] : []
   })
   return columnsCsv([...leading, ...shown, ...exact])

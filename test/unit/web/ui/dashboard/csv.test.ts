@@ -40,6 +40,21 @@ it('writes the chosen rows of a table as they are shown, except for formulas, an
   ])
 })
 
+it.each([
+  [-5, { unit: 'ms' }, '-5 ms'],
+  [-2048, { unit: 'binBps' }, '-2 KiB/s'],
+  [-5, { unit: 'percent' }, '-5%'],
+  [-5, { unit: 'currencyUSD' }, '-$5'],
+  [-5, { unit: 'suffix:+SUM(A1)' }, "'-5 +SUM(A1)"],
+  [5, { unit: 'prefix:=' }, "'=5"],
+  [-Infinity, {}, "'-Inf"],
+  [0, { mappings: [{ ...mappings[0], text: '-5 ms' }] }, "'-5 ms"],
+  ['-5 ms', {}, "'-5 ms"],
+])('protects only what may be a formula: %s with %j is %s', (value, display, text) => {
+  const [, item] = itemsOf({ field: display, overrides: [] }, [series('a', [0], [value])])
+  expect(linesOf({ kind: 'singles', singles: [{ name: 'a', value, item }] })[1].split(',')[1]).toBe(`"${text}"`)
+})
+
 it('adds no column for numbers that are shown exactly', () => {
   const [, item] = itemsOf({ field: {}, overrides: [] }, [series('a', [0], [7])])
   expect(linesOf({ kind: 'singles', singles: [{ name: 'a', value: 7, item }] })).toEqual(['"Name","Value"', '"a","7"'])
