@@ -54,6 +54,7 @@ export function addCommand(io: ToolIo): Command {
       'HTTP statuses that a web site must respond with, such as 200,401 or 200-399, default any of 2xx',
     )
     .option('--insecure', 'accept any certificate of a web site or of tls://')
+    .option('--no-insecure', 'with --replace: check the certificate again')
     .option('--user <name>', 'user for the basic authentication of a web site, whose password is asked for')
     .option('--password-file <path>', 'file with the password of --user, which is read once')
     .option(

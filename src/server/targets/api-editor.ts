@@ -17,7 +17,6 @@ import { Semaphore } from '../../core/base/semaphore.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import { withoutCredentials } from '../../core/model/net/url.ts'
 import { cronReportCommand } from '../../ingest/checks/cron-token.ts'
-import { defaultGraceMs, parseTiming } from '../../ingest/checks/cron-timing.ts'
 import type {
   ChangeRequest,
   SaveRequest,
@@ -37,6 +36,7 @@ import {
   type TargetRequest,
   type Trial,
 } from './mod.ts'
+import { chosenOptionsOf } from './request.ts'
 import { readOnlyReason } from './write-access.ts'
 import { nodeConfigFiles } from '../prometheus/config-files.ts'
 import type { Settings } from '../prometheus/settings.ts'
@@ -196,20 +196,18 @@ function requestOf({ every, grace, ...settings }: TargetSettings): TargetRequest
   }
 }
 
-function settingsOf({ everyMs, graceMs, ...request }: TargetRequest): TargetSettings {
-  const every = everyMs === undefined ? undefined : printDuration(everyMs)
-  const { value: timing } = parseTiming({ every, schedule: request.schedule })
-  // The default grace is left out, so that it follows a change of the period
-  const hasOwnGrace = timing !== null && graceMs !== undefined && graceMs !== defaultGraceMs(timing)
+function settingsOf({ check, request: { everyMs, graceMs: _, ...request } }: ListedTarget): TargetSettings {
+  const graceMs = check === null ? undefined : chosenOptionsOf(check).graceMs
   return {
     ...request,
-    ...(every !== undefined && { every }),
-    ...(hasOwnGrace && { grace: printDuration(graceMs) }),
+    ...(everyMs !== undefined && { every: printDuration(everyMs) }),
+    ...(graceMs !== undefined && { grace: printDuration(graceMs) }),
   }
 }
 
-function addedTargetOf({ id, kind, instance, machine, node, request }: ListedTarget): AddedTarget {
-  const settings = settingsOf(request)
+function addedTargetOf(target: ListedTarget): AddedTarget {
+  const { id, kind, instance, machine, node } = target
+  const settings = settingsOf(target)
   // Made from the contents, so that it is the same on all nodes
   const version = hash('sha256', JSON.stringify([settings, node, machine])).slice(0, versionLength)
   return { id: id!, version, kind, instance, machine: machine || null, node, settings }

@@ -61,6 +61,14 @@ export function inPlaceOf(
   const labels: EditedLabels = { ...Object.fromEntries(ownLabels), ...target.labels }
   if (request.team === noTeam) delete labels[teamLabel]
 
+  if (request.job === undefined && hasHandwrittenJob(old, target)) {
+    if (old.job === '') delete labels['job']
+    else labels['job'] = old.job
+  }
+  // A name that was written by hand may lack the port
+  const isSameExporter = isExporter(old) && old.address === target.address
+  if (isSameExporter && request.name === withoutPort(old.instance)) labels.instance = old.instance
+
   // The node that handles this request need not be the one whose loopback the target means
   const hasSameAddress = old.address === target.address
   if (old.node !== null && (hasSameAddress || nodeLabelName in labels)) labels[nodeLabelName] = old.node
@@ -76,6 +84,14 @@ export function inPlaceOf(
   if (old.check?.kind === 'cron' && optionLabels.tokenHash in labels && !renewsToken)
     Object.assign(labels, keptCronLabels(old.check, target.address))
   return { ...target, labels }
+}
+
+/** Whether somebody has changed or deleted the label `job` in a way that no request can describe. */
+function hasHandwrittenJob(old: FileTarget, next: NewTarget): boolean {
+  if (isExporter(old)) return isExporter(next) && old.job === ''
+  const areSites = [old, next].every(({ address }) => /^https?:/.test(address))
+  // A site of the blackbox exporter gets no such label
+  return areSites && (old.check !== null || old.job !== '')
 }
 
 /**

@@ -34,7 +34,7 @@ export function editableTargets(listed: readonly FileTarget[], files: TargetFile
   return new Set(listed.filter((target) => files.isAdded(target) && targetsByFile.get(target.file)!.length === 1))
 }
 
-export function settingsOf({ labels, scrapeJob }: FileTarget, { config }: TargetFiles): MonitoringSettings {
+function settingsOf({ labels, scrapeJob }: FileTarget, { config }: TargetFiles): MonitoringSettings {
   return settingsOfLabels(labels, config.scrapeJobs.find(({ options }) => options.jobName === scrapeJob)!.options)
 }
 

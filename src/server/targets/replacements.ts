@@ -13,9 +13,9 @@ import type { TargetContext } from './context.ts'
 import { findReplaced } from './duplicates.ts'
 import { exporterTarget } from './trials/exporter-trial.ts'
 import { nodeExporterPort } from './exporters.ts'
-import { asListed, describeTarget } from './listing.ts'
+import { asListed, describeTarget, type ListedTarget } from './listing.ts'
 import { isExporter, targetsOnHost, withoutPort } from './machines.ts'
-import { parseTarget, type TargetRequest } from './request.ts'
+import { chosenOptionsOf, parseTarget, type TargetRequest } from './request.ts'
 import type { Replacement } from './saving.ts'
 import { TargetFiles, type FileTarget, type NewTarget } from './target-files.ts'
 import { tryTarget } from './trial.ts'
@@ -41,15 +41,22 @@ export async function tryReplacements(request: TargetRequest, context: TargetCon
       `cannot replace ${old.instance}: \`promhive add\` has not written it. Edit ${old.file}`,
     )
 
-  const { request: present } = describeTarget(old, null, files)
-  // Without a scheme, the argument may be the name of an exporter, and says nothing of its path
-  const target = named === undefined && text.includes('://') ? text : present.target
-  const renewed =
-    isOnlyAName(text) || named !== undefined ? { name: present.name ?? text, ...request, target } : request
-  const changed = { ...(keepsDefinition(request) ? { ...present, ...request, target } : renewed) }
-  for (const name of removableOptions) if (request[name] === noSetting) delete changed[name]
+  const present = describeTarget(old, null, files)
+  const target = named === undefined ? givenTarget(request, present) : present.request.target
+  const changed = withKeptOptions({ ...request, target }, present)
   return { replacements: [await tryInPlaceOf(old, changed, files, context)], isMachine: false }
 }
+
+/** Without a scheme, the argument is the name or the address of an exporter, and says nothing of its path. */
+function givenTarget(request: TargetRequest, { kind, address, request: present }: ListedTarget): string {
+  const text = request.target.trim()
+  if (text.includes('://')) return text
+  // Only a target that was found by --name can have a new address
+  if (isOnlyAName(text) || givenName(request) === undefined) return present.target
+  return kind === 'exporter' ? present.target.replace(address, text) : text
+}
+
+const givenName = ({ name }: TargetRequest): string | undefined => (name === noSetting ? undefined : name)
 
 /** The address and the name that the request would give a target. They select the one that it replaces. */
 async function identityOf(
@@ -59,7 +66,7 @@ async function identityOf(
 ): Promise<NewTarget> {
   const target = await asListed(request.target.trim(), listed)
   // A keyword that is kept has made a web site even of the URL of /metrics
-  const isListedPage = keepsDefinition(request) && listed.some(({ address }) => address === target)
+  const isListedPage = listed.some(({ address }) => address === target)
   const isPage = isListedPage || (request.keyword ?? request.status) !== undefined
   if (isOnlyAName(target) && withoutPort(target) !== target) return { address: target, labels: { instance: target } }
   const argument = isOnlyAName(target) ? null : parseArgument(target, { isPage })
@@ -67,10 +74,11 @@ async function identityOf(
     throw new PromhiveError('NOT_FOUND', `cannot replace ${target}: \`promhive add\` has written no such target`)
 
   const nodeName = isOnLoopback(argument) ? files.nodeName : null
+  const name = givenName(request)
   const { address, labels } =
     argument.kind === 'exporter'
-      ? exporterTarget(argument.url, '', request.name ?? nodeName ?? undefined)
-      : { address: addressOf(argument), labels: { instance: request.name ?? addressOf(argument) } }
+      ? exporterTarget(argument.url, '', name ?? nodeName ?? undefined)
+      : { address: addressOf(argument), labels: { instance: name ?? addressOf(argument) } }
   return { address, labels: { ...labels, ...(nodeName !== null && { [nodeLabelName]: nodeName }) } }
 }
 
@@ -85,24 +93,31 @@ async function tryInPlaceOf(
   return { id, trial: await tryTarget({ ...merged, oldId: id }, context) }
 }
 
-/** These say what a target is, and are given together: leaving one out removes it. */
-const definingOptions = ['name', 'job', 'keyword', 'status', 'insecure', 'everyMs', 'schedule', 'graceMs'] as const
-
 /** `none` removes these, like a setting. */
-const removableOptions = ['keyword', 'status'] as const
+const removableOptions = ['name', 'job', 'keyword', 'status'] as const
 
-/** True for a request that only removes options, or changes other things, such as a team, a setting or a login. */
-function keepsDefinition({ target: _, ...options }: TargetRequest): boolean {
-  const removed: readonly string[] = removableOptions.filter((name) => options[name] === noSetting)
-  const isGiven = (name: (typeof definingOptions)[number]): boolean =>
-    options[name] !== undefined && !removed.includes(name)
-  return Object.keys(options).length > 0 && !definingOptions.some(isGiven)
+/** Adds each old option that the request neither gives nor removes. Another kind of target keeps only its name. */
+function withKeptOptions(request: TargetRequest, old: ListedTarget): TargetRequest {
+  const { name, job } = old.request
+  const keepsKind = request.target === old.request.target || parseTarget(request).kind === old.kind
+  const options = keepsKind && old.check !== null ? chosenOptionsOf(old.check) : {}
+  const { everyMs: _everyMs, schedule: _schedule, ...withoutTiming } = options
+  const hasNewTiming = (request.everyMs ?? request.schedule) !== undefined
+
+  const merged = {
+    ...(name !== undefined && { name }),
+    ...(keepsKind && job !== undefined && { job }),
+    ...(hasNewTiming ? withoutTiming : options),
+    ...request,
+  }
+  for (const option of removableOptions) if (request[option] === noSetting) delete merged[option]
+  return merged
 }
 
-/** Adds the old time zone, and each old setting that the request neither gives nor removes. */
+/** Adds each old setting that the request neither gives nor removes. */
 function withKeptSettings(request: TargetRequest, old: TargetRequest): TargetRequest {
   const { kind } = parseTarget(request)
-  const merged = { ...(kind === 'cron' && old.timezone !== undefined && { timezone: old.timezone }), ...request }
+  const merged = { ...request }
   for (const name of settingNames) {
     const value = request[name] ?? (settingsByKind[kind].includes(name) ? old[name] : undefined)
     if (value === undefined || value === noSetting) delete merged[name]
@@ -145,13 +160,10 @@ async function tryExporters(
 
   const nodeExporters = exporters.filter((target) => target.job === 'node' || portOf(target) === nodeExporterPort)
   const tryExporter = (old: FileTarget): Promise<Replacement> => {
-    const { target, name, job } = describeTarget(old, null, files).request
-    const changed = {
-      ...(name !== undefined && { name }),
-      ...(job !== undefined && { job }),
-      ...given,
-      target: hasMoved ? target.replace(old.address, `${argument.url.hostname}:${portOf(old)}`) : target,
-    }
+    const present = describeTarget(old, null, files)
+    const { target: oldTarget } = present.request
+    const target = hasMoved ? oldTarget.replace(old.address, `${argument.url.hostname}:${portOf(old)}`) : oldTarget
+    const changed = { ...withKeptOptions({ ...given, target }, present) }
     // Without any node exporter, the trial refuses the thresholds
     if (nodeExporters.length > 0 && !nodeExporters.includes(old))
       for (const threshold of thresholdNames) delete changed[threshold]

@@ -3,6 +3,7 @@ import type { MonitoringSettings } from '../../../protocols/http/targets/target-
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { withoutQuery } from '../../core/model/net/url.ts'
+import { defaultGraceMs } from '../../ingest/checks/cron-timing.ts'
 import { optionsOfCheck, parseCheck, type Check } from '../../ingest/checks/definition.ts'
 import {
   addressOf,
@@ -69,9 +70,12 @@ export function parseTarget(
   return parseArgument(request.target, { isPage: request.keyword !== undefined || request.status !== undefined })
 }
 
-/** Throws unless the request is valid. `present` has the settings of the target that is being changed. */
-export function parseRequest(request: TargetRequest, present: MonitoringSettings = {}): ParsedRequest {
-  const { name, job, keyword, status, insecure, everyMs, graceMs, schedule, timezone } = request
+/** Throws unless the request is valid. `present` describes the target that is being changed. */
+export function parseRequest(request: TargetRequest, present: Omit<TargetRequest, 'target'> = {}): ParsedRequest {
+  const { keyword, status, insecure, everyMs, graceMs, schedule, timezone } = request
+  // A name or a job that was written by hand may stay, so only new ones are checked
+  const name = request.name === present.name ? undefined : request.name
+  const job = request.job === present.job ? undefined : request.job
   const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
   if (name !== undefined && !isName(name)) throw refusal(`cannot use ${JSON.stringify(name)}: a name has ${nameRule}`)
   if (job !== undefined && !isJobName(job)) throw refusal(`cannot use ${JSON.stringify(job)}: a job has ${jobRule}`)
@@ -134,6 +138,13 @@ export function optionsOfRequest(check: Check): Omit<TargetRequest, 'target'> {
     ...(status !== undefined && { status }),
     ...(insecure !== undefined && { insecure: true }),
   }
+}
+
+/** Leaves out the default grace of a cron job, so that it follows a change of the period. */
+export function chosenOptionsOf(check: Check): Omit<TargetRequest, 'target'> {
+  const options = { ...optionsOfRequest(check) }
+  if (check.kind === 'cron' && check.graceMs === defaultGraceMs(check.timing)) delete options.graceMs
+  return options
 }
 
 export const hasOptions = (check: Check): boolean => Object.keys(optionsOfRequest(check)).length > 0

@@ -30,7 +30,7 @@ import { withAdvice } from './trials/failure-advice.ts'
 import type { Findings, TriedTarget } from './findings.ts'
 import { refuseForeignCredentials } from './job-credentials.ts'
 import { asListItem, machinesJobYaml, sitesJob } from './jobs.ts'
-import { settingsOf } from './listing.ts'
+import { describeTarget } from './listing.ts'
 import { chooseMachine } from './machines.ts'
 import { resolveParent } from './parents.ts'
 import type { SetupChange } from './planned-edits.ts'
@@ -53,6 +53,8 @@ type PlacedFindings = Findings &
 /** A request, and what follows from it and the files. */
 type Attempt = Readonly<{
   request: TargetRequest
+  /** The job of the exporter that is being changed. */
+  formerJob: string | undefined
   settings: MonitoringSettings
   files: TargetFiles
   secrets: CheckSecrets | null
@@ -68,8 +70,8 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   const files = await TargetFiles.open(context)
   const listed = await files.list()
   const old = listed.find(({ file }) => files.idOf(file) === request.oldId)
-  const presentSettings = old === undefined ? {} : settingsOf(old, files)
-  const { argument, check: givenCheck, settings: givenSettings } = parseRequest(request, presentSettings)
+  const present = old === undefined ? null : describeTarget(old, null, files)
+  const { argument, check: givenCheck, settings: givenSettings } = parseRequest(request, present?.request)
   const { behind } = givenSettings
   const settings = { ...givenSettings, ...(behind !== undefined && { behind: resolveParent(behind, listed) }) }
   const separated = givenCheck?.kind === 'http' ? await separateSecrets(givenCheck, request, listed, files) : null
@@ -82,7 +84,8 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   const guardCredentials = (target: NewTarget, folder: Folder): void => {
     if (!hasOwnLogin && request.jobCredentials !== true) refuseForeignCredentials(target, folder, listed, files)
   }
-  const attempt = { request, settings, files, secrets, guardCredentials }
+  const formerJob = (present?.kind === 'exporter' && present.job) || undefined
+  const attempt = { request, formerJob, settings, files, secrets, guardCredentials }
 
   // In a hive, a target on loopback means this node's machine, on which it is tried
   const nodeName = isOnLoopback(argument) ? files.nodeName : null
@@ -104,7 +107,7 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
 
   // An interval that was written by hand must not keep a target from being changed
   const tooRare = lookbackProblem(settings, findings.scrapeJob.options, context.lookbackMs)
-  const keepsTiming = settings.interval === presentSettings.interval && settings.timeout === presentSettings.timeout
+  const keepsTiming = settings.interval === present?.request.interval && settings.timeout === present?.request.timeout
   if (tooRare !== null && !keepsTiming) throw new PromhiveError('BAD_REQUEST', tooRare)
 
   const mayBeExporter = argument.kind === 'site' && request.keyword === undefined && secrets?.proxyUrl === undefined
@@ -136,7 +139,7 @@ function withLabels(target: TriedTarget, labels: Readonly<Record<string, string>
 
 async function tryMachine(
   argument: HttpArgument,
-  { request, settings, files: { config }, guardCredentials }: Attempt,
+  { request, formerJob, settings, files: { config }, guardCredentials }: Attempt,
   { ports }: TargetContext,
 ): Promise<PlacedFindings> {
   const scrapeJob = jobReading(config, 'machines')
@@ -147,7 +150,12 @@ async function tryMachine(
     )
 
   // These requests have no credentials
-  const findings = await tryExporters(argument, request, ports.http, ownTimeoutMs(settings, scrapeJob.options))
+  const findings = await tryExporters(
+    argument,
+    { ...request, formerJob },
+    ports.http,
+    ownTimeoutMs(settings, scrapeJob.options),
+  )
   const threshold = thresholdNames.find((name) => settings[name] !== undefined)
   if (threshold !== undefined && !findings.targets.some(({ isNodeExporter }) => isNodeExporter))
     throw new PromhiveError(

@@ -13,7 +13,7 @@ const installAdvice = 'On that machine, install prometheus-node-exporter, and le
 /** @param timeoutMs the target's own, if it has one. */
 export async function tryExporters(
   argument: HttpArgument,
-  request: TargetRequest,
+  request: TargetRequest & Readonly<{ formerJob: string | undefined }>,
   http: Http,
   timeoutMs: number | undefined,
 ): Promise<Findings> {
@@ -35,9 +35,9 @@ export async function tryExporters(
   if (found.length === 0) {
     const failures = results.filter((result) => 'problem' in result)
     const { url, problem } = failures.find((failure) => Number(failure.url.port) === nodeExporterPort) ?? failures[0]!
-    // The exporter may be added although it is down, so its job is guessed from the port
+    // The exporter may be added although it is down, so it keeps its job, or that is guessed from the port
     const usualExporter = knownExporters().find(({ port }) => port === Number(url.port))
-    const job = request.job ?? usualExporter?.job ?? `port-${portOf(url)}`
+    const job = request.job ?? request.formerJob ?? usualExporter?.job ?? `port-${portOf(url)}`
     const isNodeExporter = job === 'node' || usualExporter?.job === 'node'
     const checkAdvice = `To check only that it responds, add ${isMachine ? 'ping' : 'tcp'}://${addressOf(argument)}`
     const explained = isMachine ? `${problem}\n${installAdvice} ` : `${withAdvice(problem, url.href)}\n`

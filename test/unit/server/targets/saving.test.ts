@@ -129,8 +129,10 @@ it.each([
     '--keyword=a (with secrets) --team=pay --down-after=1m --behind=router --objective=99',
     undefined,
   ],
-  [{ name: 'other' }, '(with secrets) --team=pay --down-after=1m --objective=99', '--name=shop --keyword=a'],
-  [{}, '(with secrets) --team=pay --down-after=1m --objective=99', '--name=shop --keyword=a'],
+  [{ name: 'other' }, '--keyword=a (with secrets) --team=pay --down-after=1m --objective=99', '--name=shop'],
+  [{ name: 'none' }, '--keyword=a (with secrets) --team=pay --down-after=1m --objective=99', '--name=shop'],
+  [{ status: '401' }, '--keyword=a --status=401 (with secrets) --team=pay --down-after=1m --objective=99', undefined],
+  [{}, '--keyword=a (with secrets) --team=pay --down-after=1m --objective=99', undefined],
 ])('--replace with %j leaves %s, and names what is gone', async (flags, options, lost) => {
   const home = await withShop()
   const output = await home.add(site, { replace: true, ...flags })
