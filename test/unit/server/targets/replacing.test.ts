@@ -1,7 +1,11 @@
-// What `promhive add --replace` keeps of a target.
+// What `promhive add --replace` and the form keep of a target.
 import { globSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { targetContext } from '../../../../src/cli/add/context.ts'
+import { findInstallation } from '../../../../src/cli/init/installation.ts'
+import { nodeConfigFiles } from '../../../../src/server/prometheus/config-files.ts'
+import { TargetEditor } from '../../../../src/server/targets/api-editor.ts'
 import { installationWith, olderInit } from '../../../support/checks/installation.ts'
 
 const site = 'https://127.0.0.1:1/shop'
@@ -15,7 +19,17 @@ async function withTarget(target: string, flags = {}) {
   /** Returns what the command says that the target no longer has. */
   const replace = async (given: string, changes = {}) =>
     /no longer has (.*)/.exec(await home.add(given, { replace: true, ...changes }))?.[1]
-  return { ...home, file, labels, replace }
+  /** Saves the form as it opens, with one more setting. */
+  const saveForm = async (changes: object) => {
+    const installation = findInstallation(home.directory, nodeConfigFiles, 'config.file')
+    const { configFile, ports } = targetContext(installation, nodeConfigFiles, 'write')
+    const settings = { flags: installation.flags, configFile, externalUrl: 'http://127.0.0.1:1' }
+    const editor = new TargetEditor({ settings, trialPorts: ports })
+    const [old] = (await editor.list()).targets
+    const request = { settings: { ...old.settings, ...changes }, isForced: true, renewsToken: false }
+    await editor.change(old, request, new AbortController().signal)
+  }
+  return { ...home, file, labels, replace, saveForm }
 }
 
 it.each([
@@ -64,6 +78,7 @@ it.each([
   home.write(home.file(), home.read(home.file()).replace(pattern, line))
   const { job, instance } = home.labels()
   await home.replace(target, { downAfter: '1m' })
+  await home.saveForm({ downAfter: '2m' })
   const after = home.labels()
   expect([after.job, after.instance, after.__promhive_former_names__]).toEqual([job, instance, undefined])
 })
