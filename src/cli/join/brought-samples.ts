@@ -7,10 +7,11 @@ import { printDuration } from '../../core/model/duration.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
+import { exceedsDefaultRetention } from '../../storage/retention/restored-retention.ts'
 import { readStatedRetention, removalWarnings, type StatedRetention } from '../../storage/retention/stated-retention.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
 import type { BlockMeta } from '../../storage/tsdb/block/meta.ts'
-import { serviceRetention } from '../init/service-retention.ts'
+import { serviceRetention, storageOptionsOf } from '../init/service-retention.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 import { dataDirectoryOf, type NodeService } from './node-service.ts'
@@ -19,14 +20,18 @@ export type BroughtSamples = Readonly<{
   /** Why the hive would remove some of the samples before anybody can react; null if it would not. */
   problem: string | null
   warnings: readonly string[]
+  /** The arguments that tell the new service that the loss is accepted. Without them, it would refuse to join. */
+  acceptingArgs: readonly string[]
 }>
 
 /** `flags` are those of the new service. `fetched` are the configuration files that a member of the hive has sent. */
 type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles }>
 
 export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: NodeService): BroughtSamples {
-  const metas = blocksOfAllSeries(host.disk, files.locate(dataDirectoryOf(flags)))
-  if (metas.length === 0) return { problem: null, warnings: [] }
+  const { disk } = host
+  const dataDirectory = files.locate(dataDirectoryOf(flags))
+  const metas = blocksOfAllSeries(disk, dataDirectory)
+  if (metas.length === 0) return { problem: null, warnings: [], acceptingArgs: [] }
 
   const sentFiles = [...fetched.files, ...fetched.outside.files]
   // Reads a file as the new service will see it: the member's copy if there is one, or else this machine's
@@ -37,7 +42,12 @@ export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: N
   const retention = serviceRetention(flags, readFile)
   const nowMs = host.clock.nowMs()
   const oldestMs = smallest(metas.map(({ minTime }) => minTime))
+  const { timeMs } = retention
+  const isDefault = timeMs > 0 && storageOptionsOf(flags, readFile).isRetentionDefault
+  const isRefused =
+    isDefault && exceedsDefaultRetention(disk, dataDirectory, timeMs, readableMetas(disk, dataDirectory))
   return {
+    acceptingArgs: isRefused ? [`--storage.tsdb.retention.time=${printDuration(timeMs)}`] : [],
     problem: immediateLoss(metas, retention, nowMs),
     warnings: removalWarnings(retention, { oldestMs, nowMs }, 'hive').map(
       (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,

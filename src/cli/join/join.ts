@@ -246,7 +246,14 @@ async function checkMachine(
 
   for (const warning of outsidePlan.warnings) io.printError(`Warning: ${warning}.`)
   for (const warning of samplesCheck.warnings) io.printError(`Warning: ${warning}`)
-  return { fetched, outsideFiles: outsidePlan.writes, args, environment, hasPings }
+  for (const arg of samplesCheck.acceptingArgs) io.print(`The service gets ${arg}, which is the hive's default.`)
+  return {
+    fetched,
+    outsideFiles: outsidePlan.writes,
+    args: [...args, ...samplesCheck.acceptingArgs],
+    environment,
+    hasPings,
+  }
 }
 
 /** Files and directories that this machine had before may belong to another user. */

@@ -358,6 +358,19 @@ describe('join', { timeout }, () => {
     )
   })
 
+  it('states the default retention if --force has accepted its losses, since the server would refuse', async () => {
+    const { first, second } = await twoMachines({ files: { [mainFile]: '' } })
+    for (const days of [40, 1]) {
+      const minTime = second.host.clock.nowMs() - days * 86_400_000
+      const rows = [{ labels: { __name__: 'orders' }, samples: [[minTime, 1]] }]
+      writeBlock(second.host.disk, `${second.root}/var/lib/promhive`, rows, { minTime })
+    }
+    await expect(second.join(first)).rejects.toThrow(/older than 15d.*--force/)
+
+    await second.join(first, { force: true })
+    expect(second.words()).toContain('--storage.tsdb.retention.time=15d')
+  })
+
   it('needs --force for rules without a delay, unless the samples are young', async () => {
     const old = await bringingSamples(40, '0s')
     await expect(old.second.join(old.first)).rejects.toThrow(/40 days old.*rules would apply at once.*--force/)
@@ -365,6 +378,7 @@ describe('join', { timeout }, () => {
     const young = await bringingSamples(20, '0s')
     await young.second.join(young.first)
     expect(young.second.state.output).not.toContain('samples of its own')
+    expect(young.second.words().join()).not.toContain('retention.time')
   })
 
   it('brings samples that are too old for a rule if that has a delay', async () => {
