@@ -97,7 +97,7 @@ async function checkFounding(
   const lagging = force ? [] : await waitForRemoteWrite(host, dataDirectory, deps.io)
   if (lagging.length > 0)
     throw refusal(
-      `remote write has a backlog for ${lagging.join(', ')}, which a hive would drop, so let the service send it first, or give --force`,
+      `remote write has a backlog for ${lagging.join(', ')}, which may be refused once other nodes send newer samples, so let the service send it first, or give --force`,
     )
 
   const migration = readMigration(host)

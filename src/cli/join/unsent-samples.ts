@@ -1,4 +1,4 @@
-// Waits for the backlog of a single server's remote write, which a hive cannot take over because its log begins anew.
+// Waits for the backlog of a single server's remote write, because the other nodes of a hive would overtake it.
 // It reads the files of the running server, and so needs no login.
 import { viewLog } from '../../../cluster/embedded/log-open.ts'
 import { silentLogger } from '../../core/base/logger.ts'

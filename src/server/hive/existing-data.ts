@@ -12,11 +12,11 @@ import { matchingSamples } from '../../storage/bucket/service/kept-samples.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import { printDuration } from '../../core/model/duration.ts'
-import { serviceSecretFile } from '../../config/init-layout.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
 import { exceedsDefaultRetention } from '../../storage/retention/restored-retention.ts'
 import { removalWarnings, retentionOf } from '../../storage/retention/stated-retention.ts'
 import { broughtDirectory, seal, startOver } from '../../storage/data-directory/sealed-blocks.ts'
+import { markUnsentLog, unmarkUnsentLog } from '../../storage/data-directory/unsent-log.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
@@ -66,7 +66,7 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
 
   // A failed --cluster.init or --cluster.join may have left this file, which marks a hive that runs NATS itself
   if (isNewMember && managed === null) disk.remove(`${dataDirectory}/cluster/roster.json`)
-  if (isNewMember && hasStorageRun) await finishSingleServerLog(node)
+  if (isNewMember && hasStorageRun) await finishSingleServerLog(node, storedShards)
 
   // A restored backup has blocks at the top of the directory, or a file that names the storage it was taken from
   const hasTopLevelBlocks = blockNames(disk, dataDirectory).length > 0
@@ -95,12 +95,20 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
 
 /**
  * A former single server has a log of its own, which the hive does not read. Opening the storage applies that log to
- * the shards. Remote write must also send what it has not sent of that log.
+ * the shards. Remote write must also send what it has not sent of that log, now or as a node.
  */
-async function finishSingleServerLog({ settings, loaded, openAlone, deps }: StartingNode): Promise<void> {
+async function finishSingleServerLog(
+  { settings, loaded, openAlone, deps }: StartingNode,
+  shards: number,
+): Promise<void> {
   const storage = await openAlone()
-  await sendRemoteWriteBacklog(settings, loaded, storage, deps.logger)
+  unmarkUnsentLog(deps.disk, settings.dataDirectory)
+  const isAllSent = await sendRemoteWriteBacklog(settings, loaded, storage, deps.logger)
   await storage.close()
+  if (isAllSent) return
+
+  markUnsentLog(deps.disk, settings.dataDirectory, shards)
+  deps.logger.warn({}, 'Remote write has a backlog, which this server will send as a node of the hive')
 }
 
 /** Prepares a founder's data for --cluster.shards, if that differs. Returns the number of shards for a new hive. */
@@ -154,9 +162,7 @@ async function sealSamples(
 /** A single server delays a default retention that is too short, but the other nodes of a hive would not. */
 function refuseDefaultRetention({ settings, loaded, deps }: StartingNode): void {
   const { isRetentionDefault, retentionTimeMs } = loaded.config.storage
-  // `promhive join` checks this itself, and may have been forced
-  const isService = settings.flags['cluster.secret-file'] === serviceSecretFile
-  if (!isRetentionDefault || settings.hasHistory || isService) return
+  if (!isRetentionDefault || settings.hasHistory) return
   const blocks = readableMetas(deps.disk, settings.dataDirectory)
   if (!exceedsDefaultRetention(deps.disk, settings.dataDirectory, retentionTimeMs, blocks)) return
 

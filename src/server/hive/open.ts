@@ -13,6 +13,7 @@ import { WebConfigFile } from '../../web/api/edge/web-security.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import { recordDenseDefault } from '../../storage/data-directory/dense-default.ts'
 import { startOver } from '../../storage/data-directory/sealed-blocks.ts'
+import { setAsideUnsentLog } from '../../storage/data-directory/unsent-log.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
@@ -98,6 +99,7 @@ export async function openHiveNode(
     },
     deps,
   )
+  setAsideUnsentLog(deps.disk, dataDirectory)
   // If this node has founded the hive with another number of shards than its data had, this completes the change
   finishResharding(deps.disk, dataDirectory, firstShardsOf(hive.membership.table))
   recordDenseDefault({ ...deps, dataDirectory }, hive.membership.table.isDenseByDefault === true, logger)

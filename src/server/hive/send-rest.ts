@@ -1,5 +1,5 @@
 // When a single node founds a hive, its remote write may have a backlog. The hive's log begins after these samples, so
-// they are sent first.
+// they are sent first if the endpoint takes them in time. That keeps them ahead of the samples of all other nodes.
 import { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { nodeClouds } from '../../core/ports/node/clouds/clouds.ts'
@@ -16,18 +16,18 @@ import type { Storage } from '../storage/storage.ts'
 
 const pollEveryMs = 50
 
-/** Like a shutdown, it gives up after --storage.remote.flush-deadline. */
+/** Returns whether all was sent. Like a shutdown, it waits at most for --storage.remote.flush-deadline. */
 export async function sendRemoteWriteBacklog(
   { flags, dataDirectory }: Settings,
   { config }: Loaded,
   storage: Storage,
   logger: Logger,
-): Promise<void> {
+): Promise<boolean> {
   const { log, workers } = storage
   const disk = nodeDisk()
-  if (log === null || config.remoteWrite.length === 0) return
+  if (log === null || config.remoteWrite.length === 0) return true
   // Without saved positions, remote write has not run here, and has no backlog
-  if (!disk.exists(`${dataDirectory}/promhive/remote-write/places.json`)) return
+  if (!disk.exists(`${dataDirectory}/promhive/remote-write/places.json`)) return true
 
   const userAgent = `Prometheus/${buildInfo.version}`
   const clock = nodeClock()
@@ -56,10 +56,7 @@ export async function sendRemoteWriteBacklog(
   const deadlineMs = clock.monotonicMs() + flushDeadlineMs
   while (!remoteWrite.isCaughtUp && clock.monotonicMs() < deadlineMs) await clock.sleep(pollEveryMs)
 
-  if (!remoteWrite.isCaughtUp)
-    logger.error(
-      {},
-      'Remote write could not send its backlog before this server became a node of a hive: the receiver will lack these samples',
-    )
+  const { isCaughtUp } = remoteWrite
   await remoteWrite.stop()
+  return isCaughtUp
 }

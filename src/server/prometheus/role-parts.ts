@@ -48,6 +48,7 @@ import type { HistoryQueries } from '../../storage/bucket/service/querying.ts'
 import { RemoteRead } from '../../storage/query/remote-read/reader.ts'
 import { withAgentId } from '../../storage/remote-write/agent-id.ts'
 import { RemoteWrite } from '../../storage/remote-write/manager.ts'
+import { withUnsentLogs } from '../storage/unsent-logs.ts'
 import { awsClient } from '../../storage/remote-write/signed-client.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
@@ -435,20 +436,22 @@ export function createRemoteWrite(
     ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'], retriesDenied: true }),
   }
 
-  // A node of a hive has no log of its own, and shares the sending with the other nodes
-  if (storage.log === null)
-    return storage.hive!.remoteWrite(storage.workers, {
-      remoteWrite: options,
-      allMetadata: () => collectMetadata(context, requestAll),
-    })
+  return withUnsentLogs(options, (deps) => {
+    // A node of a hive has no log of its own, and shares the sending with the other nodes
+    if (storage.log === null)
+      return storage.hive!.remoteWrite(storage.workers, {
+        remoteWrite: deps,
+        allMetadata: () => collectMetadata(context, requestAll),
+      })
 
-  return new RemoteWrite({
-    ...options,
-    log: storage.log,
-    // The labels of the series to which the records of the log refer by numbers
-    announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
-    // Which samples of the records the shards have accepted
-    decisions: storage.workers.decisions,
+    return new RemoteWrite({
+      ...deps,
+      log: storage.log,
+      // The labels of the series to which the records of the log refer by numbers
+      announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
+      // Which samples of the records the shards have accepted
+      decisions: storage.workers.decisions,
+    })
   })
 }
 

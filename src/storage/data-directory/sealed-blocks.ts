@@ -18,6 +18,7 @@ import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { makeForeign } from '../tsdb/block/foreign.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { takeOrigin, writeOrigin } from '../shards/shared/origin-file.ts'
+import { setAsideUnsentLog, unsentDirectory } from './unsent-log.ts'
 
 export type SealDependencies = Readonly<{
   disk: Disk
@@ -87,17 +88,19 @@ function isForeign(disk: Disk, block: string): boolean {
 /**
  * Resets a sealed data directory, so that the storage finds only the sealed blocks; does nothing if it is not sealed.
  * Files whose samples could not be sealed are kept for the operator: damaged blocks are set aside, and
- * promhive/recovered (older-snapshots.ts) stays. The storage must be closed.
+ * promhive/recovered (older-snapshots.ts) stays. So does the backlog of remote write. The storage must be closed.
  */
 export function startOver(disk: Disk, dataDirectory: string): void {
   const promhiveDirectory = `${dataDirectory}/promhive`
   const sealed = sealedDirectory(dataDirectory)
   if (!disk.exists(sealed)) return
 
+  setAsideUnsentLog(disk, dataDirectory)
   removeOldBlocks(disk, dataDirectory)
+  const keptPaths = [sealed, `${promhiveDirectory}/recovered`, unsentDirectory(dataDirectory)]
   for (const name of disk.list(promhiveDirectory)) {
     const path = `${promhiveDirectory}/${name}`
-    if (path !== sealed && name !== 'recovered') disk.remove(path)
+    if (!keptPaths.includes(path)) disk.remove(path)
   }
   disk.syncDirectory(promhiveDirectory)
 

@@ -44,6 +44,8 @@ export class EndpointMetrics {
 
   /** The time of the newest sample that was sent; 0 if there is none. */
   highestSentMs = 0
+  /** Whether a request was refused, even a repeated one, whose samples the receiver may have. */
+  hasRejected = false
 
   /**
    * @param isVersion2 true for remote write 2.0, which counts samples with metadata. Version 1 counts separately sent

@@ -86,6 +86,8 @@ export type RemoteWriteDependencies = Readonly<{
   positions?: PositionStore
   /** In a hive: what the other shards have yet to send to an endpoint, see `OtherShards` in pace.ts. */
   otherShards?: (key: string, section: Section) => Promise<HiveProgress>
+  /** While this is true for an endpoint's key, it reads no further records, because older samples must arrive first. */
+  isHeld?: (key: string) => boolean
   disk: Disk
   clock: Clock
   http: Http
@@ -359,7 +361,7 @@ export class RemoteWrite implements Backlog {
     positions: EndpointPositions,
     client: HttpClient,
   ): Running {
-    const { log, decisions, clock, logger, userAgent } = this.#deps
+    const { log, decisions, isHeld, clock, logger, userAgent } = this.#deps
     const { options, externalLabels } = identity
     const { url } = section
     const name = options.name || generatedName(key)
@@ -388,7 +390,7 @@ export class RemoteWrite implements Backlog {
         relabel,
         shardingSettings: settings,
         log,
-        decisions,
+        decisions: (shard, offset) => (isHeld?.(key) === true ? Promise.resolve(null) : decisions(shard, offset)),
         shards: this.#shards,
         bases,
         positions: from,
@@ -607,10 +609,19 @@ export class RemoteWrite implements Backlog {
 
   /** Whether all samples in the log have been sent. */
   get isCaughtUp(): boolean {
+    return this.#running.every(({ key }) => this.hasSentAllTo(key))
+  }
+
+  /** False if no endpoint with this key is running, as during a reload. */
+  hasSentAllTo(key: string): boolean {
     const { log } = this.#deps
-    return this.#running.every(({ endpoint }) =>
-      this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard)),
-    )
+    const endpoint = this.#running.find((running) => running.key === key)?.endpoint
+    return endpoint !== undefined && this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard))
+  }
+
+  /** Whether the receiver of a running endpoint has refused samples. */
+  get hasRejected(): boolean {
+    return this.#running.some(({ metrics }) => metrics.hasRejected)
   }
 
   /** Removes the metrics. To be called after `stop` if the program continues and other nodes send instead. */

@@ -379,6 +379,7 @@ export class WriteShard {
         if (halves.length > 0 || mayRepeat) return true
       }
       if (outcome.kind === 'refused') {
+        metrics.hasRejected = true
         if (!this.#isRepeating) metrics.countRejected(counts, tookMs)
         refused.count += sampleCount(counts)
         refused.exemplarCount += counts.exemplars

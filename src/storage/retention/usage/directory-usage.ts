@@ -12,6 +12,7 @@ const kindsByPath = new Map<string, SpaceKind>([
   ['promhive/shards', 'head'],
   ['promhive/ended', 'head'],
   ['promhive/log', 'log'],
+  ['promhive/unsent', 'log'],
   ['promhive/pairs', 'log'],
   ['promhive/received', 'log'],
   ['promhive/kept', 'log'],
