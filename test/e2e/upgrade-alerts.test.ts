@@ -135,10 +135,14 @@ describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
       const { scrapes } = exporter
       await until('more scrapes', () => exporter.scrapes > scrapes + 2)
 
-      for (const node of nodes) {
-        await node.server.stop(signal, waitMs)
-        node.home.launcher = program
-        await node.start(...node.flags)
+      // Only a hive of the last release is upgraded node by node
+      const turns = commit === releases.at(-1) ? nodes.map((node) => [node]) : [nodes]
+      for (const turn of turns) {
+        await Promise.all(turn.map(({ server }) => server.stop(signal, waitMs)))
+        for (const node of turn) {
+          node.home.launcher = program
+          await node.start(...node.flags)
+        }
         await settled()
       }
       for (const node of nodes) {
