@@ -3,9 +3,10 @@ import { mkdirSync, readdirSync, rmdirSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ManagedHive } from '../support/hive/managed-hive.ts'
-import { waitMs, write } from '../support/hive/real-hive.ts'
+import { hourMs, waitMs, write } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 import type { Server } from '../support/server.ts'
@@ -14,24 +15,25 @@ const seriesCount = 20
 const lostBacklogs = 'promhive_remote_write_dropped_backlogs_total{reason="lost"}'
 
 /** Returns the status. */
-function writeNow(server: Server, timeMs = Date.now()): Promise<number> {
+function writeNow(server: Server, timeMs = Date.now(), name = 'm'): Promise<number> {
   const series = Array.from({ length: seriesCount }, (_, id) => ({
-    labels: Object.entries({ __name__: 'm', id: String(id) }),
+    labels: Object.entries({ __name__: name, id: String(id) }),
     samples: [[id, timeMs]],
   }))
   return write(server, series)
 }
 
 /** The server `a` has three samples of each series that its endpoint lacks, and one that it has rejected itself. */
-async function serverWithBacklog() {
+async function serverWithBacklog({ ageMs = 0, metric = 'm' } = {}) {
   const hive = new ManagedHive({ flags: ['--storage.remote.flush-deadline=1s'] })
   const receiver = (hive.servers.receiver = await hive.home('receiver').start())
-  const line = { failsWith: 503 as number | null }
+  const line = { failsWith: 503 as number | null, failsOnlyFor: '' }
   const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const body = await buffer(request)
     const headers = { 'content-type': request.headers['content-type']!, 'content-encoding': 'snappy' }
     const forward = () => fetch(`${receiver.url}/api/v1/write`, { method: 'POST', headers, body })
-    response.writeHead(line.failsWith ?? (await forward()).status).end()
+    const failure = body.includes(line.failsOnlyFor) ? line.failsWith : null
+    response.writeHead(failure ?? (await forward()).status).end()
   }
   const proxy = createServer((request, response) => void respond(request, response).catch(() => response.destroy()))
   await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve))
@@ -42,8 +44,9 @@ async function serverWithBacklog() {
   for (const name of ['a', 'b']) hive.home(name).write('prometheus.yml', config)
 
   const alone = (hive.servers.a = await hive.home('a').start('--storage.shards=2'))
-  for (const agoMs of [3000, 2000, 1000]) expect(await writeNow(alone, Date.now() - agoMs)).toBe(204)
-  expect(await writeNow(alone, Date.now() - 60_000)).toBe(400)
+  const endMs = Date.now() - ageMs
+  for (const agoMs of [3000, 2000, 1000]) expect(await writeNow(alone, endMs - agoMs, metric)).toBe(204)
+  expect(await writeNow(alone, endMs - 60_000, metric)).toBe(400)
   await alone.stop()
 
   const isRemoved = () => readdirSync(join(hive.home('a').dataDirectory, 'promhive/unsent')).length === 0
@@ -83,6 +86,29 @@ describe.skipIf(natsMissing !== '')(`the backlog of remote write ${natsMissing}`
     const node = await hive.start('a', hive.joinFlag('b'))
     await until('blocks are imported', async () => (await node.samples('m[1h]')).length === seriesCount, waitMs)
     await expectArrival(node, 4)
+  })
+
+  it('keeps other nodes from running ahead of the samples that wait for it', async () => {
+    const startMs = Date.now() - 4 * hourMs
+    const { hive, line } = await serverWithBacklog({ ageMs: 4 * hourMs, metric: 'single_server' })
+    // Samples of the present would come before those that stand for the hours of an outage
+    const withoutOwnSamples = '--no-cluster.self-monitoring'
+    const node = await hive.start('a', '--cluster.init', withoutOwnSamples)
+    await hive.start('b', hive.joinFlag('a'), withoutOwnSamples)
+    await hive.settled('a', 'b')
+    for (let timeMs = startMs + hourMs; timeMs < Date.now(); timeMs += hourMs / 6)
+      expect(await writeNow(node, timeMs, 'later')).toBe(204)
+
+    // Prometheus refuses samples that are an hour behind its newest one
+    line.failsOnlyFor = 'single_server'
+    await sleep(10_000)
+    const { receiver } = hive.servers
+    const arrived = (await receiver.samples('later[5h]')).flatMap(({ values }) => values)
+    expect(arrived.filter(([timeMs]) => timeMs >= startMs + 2 * hourMs)).toEqual([])
+
+    line.failsWith = null
+    const stored = await node.samples('later[5h]')
+    await expect.poll(() => receiver.samples('later[5h]'), { timeout: 90_000 }).toEqual(stored)
   })
 
   it('counts as lost if the endpoint refuses it', async () => {

@@ -20,6 +20,8 @@ const sendingDirectory = (root: string): string => `${root}/promhive/remote-writ
 /** In the data directory itself, this is also the mark. */
 const decisionsDirectory = (root: string): string => `${sendingDirectory(root)}/decisions`
 
+const removedName = 'removed'
+
 /** Records that the log has a backlog. The storage must be closed, which has written all its decisions. */
 export function markUnsentLog(disk: Disk, dataDirectory: string, shards: number): void {
   const mark = decisionsDirectory(dataDirectory)
@@ -71,9 +73,14 @@ export function listUnsentLogs(disk: Disk, dataDirectory: string): UnsentLogPath
   })
 }
 
+/** Completes a `removeUnsentLog` that a crash has interrupted. */
+export function finishRemoval(disk: Disk, dataDirectory: string): void {
+  disk.remove(`${unsentDirectory(dataDirectory)}/${removedName}`)
+}
+
 export function removeUnsentLog(disk: Disk, { root }: UnsentLogPaths): void {
   // The rename comes first, so that a crash cannot leave the log without its positions
-  const removed = `${directoryOf(root)}/removed`
+  const removed = `${directoryOf(root)}/${removedName}`
   disk.remove(removed)
   renameDurably(disk, root, removed)
   disk.remove(removed)

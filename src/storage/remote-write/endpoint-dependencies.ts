@@ -7,7 +7,7 @@ import type { HttpClient } from '../../core/ports/http.ts'
 import type { ReadDecisions } from './decision-reader.ts'
 import type { SendableLog } from './log-merge.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
-import type { OtherShards } from './pace.ts'
+import type { OtherShards, PaceDependencies } from './pace.ts'
 import type { EndpointPositions } from './positions.ts'
 import type { PostDependencies } from './post.ts'
 import type { SeriesMetadata } from './series-metadata.ts'
@@ -43,6 +43,7 @@ export type EndpointDependencies = Readonly<{
   typeAndUnitLabels?: boolean
   /** In a hive, each shard has its own endpoint. This gives the progress of the others, so that none gets far ahead. */
   otherShards?: OtherShards | undefined
+  isHeld?: PaceDependencies['isHeld']
   /**
    * Stores the progress before each request. The request may be sent if this returns nothing, or resolves with true.
    * If it resolves with false, the progress is not stored yet, and it must be called again.

@@ -91,7 +91,7 @@ export class Endpoint {
 
   constructor(deps: EndpointDependencies) {
     this.#deps = deps
-    const { positions, shards, options, clock, logger, metrics, otherShards, onSend } = deps
+    const { positions, shards, options, clock, logger, metrics, otherShards, isHeld, onSend } = deps
     const { minShards, maxShards, capacity, maxSamplesPerSend, batchSendDeadlineMs } = options.queue
     this.#wake = new Wake(clock)
     const needsStartTimes = options.mode === 'stateless-st'
@@ -107,7 +107,8 @@ export class Endpoint {
     })
 
     const pendingMarks = (): (Mark | undefined)[] => this.#writeShards.map((writeShard) => writeShard.oldestMark)
-    this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pendingMarks, otherShards, publish: onSend }, positions)
+    const paceDeps = { clock, logger, batchSendDeadlineMs, pendingMarks, otherShards, isHeld, publish: onSend }
+    this.#pace = new Pace(paceDeps, positions)
     this.#reading = initialReading(positions)
     this.#merge = this.#openLog(positions.done)
 
@@ -162,8 +163,10 @@ export class Endpoint {
     )
 
     const firstOffsets = bases.map(({ offset }) => offset + 1)
-    return new LogMerge(this.#deps, firstOffsets, (shard, lostRecords) => {
+    return new LogMerge(this.#deps, firstOffsets, (shard, lostRecords, nextOffset) => {
       this.#deps.metrics.families.countDroppedBacklog('lost')
+      // If no record follows, the lost ones would otherwise count as unsent forever
+      if (nextOffset > offsetIn(this.#readPositions, shard)) this.#advancePast(shard, nextOffset - 1)
       // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for
       // another series.
       if (lostRecords > 1) this.#announcedByShard[shard]!.clear()

@@ -51,6 +51,9 @@ export type DecidedRecord = Readonly<{ shard: number; record: SendableRecord; de
 
 type LogMergeDependencies = Readonly<{ log: SendableLog; decisions: ReadDecisions; logger: Logger }>
 
+/** Is called for damaged or missing records. Reading continues at `nextOffset`. */
+type OnLost = (shard: number, recordCount: number, nextOffset: number) => void
+
 /** The state of reading one log shard. */
 type Cursor = {
   readonly decisions: DecisionReader
@@ -72,17 +75,12 @@ export class LogMerge {
   readonly #log: SendableLog
   readonly #logger: Logger
   readonly #cursors: readonly Cursor[]
-  readonly #onLost: (shard: number, recordCount: number) => void
+  readonly #onLost: OnLost
 
   /** The last wanted record of each shard; null for no limit. */
   lastWantedOffsets: readonly number[] | null = null
 
-  /** @param onLost is called for damaged or missing records; reading continues after them. */
-  constructor(
-    { log, decisions, logger }: LogMergeDependencies,
-    firstOffsets: readonly number[],
-    onLost: (shard: number, recordCount: number) => void,
-  ) {
+  constructor({ log, decisions, logger }: LogMergeDependencies, firstOffsets: readonly number[], onLost: OnLost) {
     this.#log = log
     this.#logger = logger
     this.#onLost = onLost
@@ -170,7 +168,7 @@ export class LogMerge {
         { shard: this.#log.shardShown ?? shard, from: cursor.nextOffset, next: resumeOffset, ...failure },
         'records of the log are lost and are not sent',
       )
-      this.#onLost(shard, resumeOffset - cursor.nextOffset)
+      this.#onLost(shard, resumeOffset - cursor.nextOffset, resumeOffset)
       cursor.nextOffset = resumeOffset
     }
   }

@@ -86,7 +86,7 @@ export type RemoteWriteDependencies = Readonly<{
   positions?: PositionStore
   /** In a hive: what the other shards have yet to send to an endpoint, see `OtherShards` in pace.ts. */
   otherShards?: (key: string, section: Section) => Promise<HiveProgress>
-  /** While this is true for an endpoint's key, it reads no further records, because older samples must arrive first. */
+  /** Whether the endpoint with this key has to wait for the samples of another log, see `isHeld` in pace.ts. */
   isHeld?: (key: string) => boolean
   disk: Disk
   clock: Clock
@@ -390,7 +390,7 @@ export class RemoteWrite implements Backlog {
         relabel,
         shardingSettings: settings,
         log,
-        decisions: (shard, offset) => (isHeld?.(key) === true ? Promise.resolve(null) : decisions(shard, offset)),
+        decisions,
         shards: this.#shards,
         bases,
         positions: from,
@@ -403,6 +403,7 @@ export class RemoteWrite implements Backlog {
         metadata: seriesMetadata,
         typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false,
         otherShards,
+        isHeld: isHeld?.bind(null, key),
         onSend,
       })
     }

@@ -64,6 +64,11 @@ export type PaceDependencies = Readonly<{
   pendingMarks: () => readonly (Mark | undefined)[]
   /** Undefined outside a hive. */
   otherShards: OtherShards | undefined
+  /**
+   * Whether older samples from another log must reach the receiver first. Requests then wait, until another shard is
+   * more than `leadMs` ahead: waiting longer could make the receiver refuse the new samples too.
+   */
+  isHeld?: (() => boolean) | undefined
   /** Stores the endpoint's progress, where the other shards find it. */
   publish: () => void | Promise<boolean>
 }>
@@ -104,6 +109,8 @@ export class Pace {
   #receiverUpMs = 0
   #respondedMs: number
   #probedMs = -Infinity
+  /** Whether another shard has been so far ahead that `isHeld` no longer applies. */
+  #wasOvertaken = false
 
   /** @param stored the progress from which the endpoint continues. */
   constructor(deps: PaceDependencies, stored: Pick<EndpointPositions, 'unsent' | 'sentMs'>) {
@@ -168,10 +175,11 @@ export class Pace {
       const oldest = this.#oldestMark() ?? mark
       return mark.sampleMs - oldest.sampleMs > leadMs
     }
-    if (otherShards === undefined) return !isAheadLocally()
+    const isHeld = (): boolean => !this.#wasOvertaken && this.#deps.isHeld?.() === true
+    if (otherShards === undefined) return !isHeld() && !isAheadLocally()
 
     const areOthersFresh = mark.sampleMs <= this.#othersFreshUntilMs
-    if (!isAheadLocally() && areOthersFresh && !this.#checkWaitForOthers(mark)) return true
+    if (!isHeld() && !isAheadLocally() && areOthersFresh && !this.#checkWaitForOthers(mark)) return true
 
     // Publish the mark now. Progress is usually stored only before a request, so two waiting shards could otherwise
     // wait for each other's outdated marks.
@@ -184,7 +192,8 @@ export class Pace {
 
     this.#updateOtherShards(await otherShards())
     this.#othersFreshUntilMs = mark.sampleMs + spanMs
-    return !this.#checkWaitForOthers(mark)
+    if (this.sentMs - mark.sampleMs > leadMs) this.#wasOvertaken = true
+    return !isHeld() && !this.#checkWaitForOthers(mark)
   }
 
   /** Adopts the progress of the other shards. The wait for a shard begins again whenever its mark changes. */
