@@ -14,7 +14,7 @@ import { findReplaced } from './duplicates.ts'
 import { exporterTarget } from './trials/exporter-trial.ts'
 import { nodeExporterPort } from './exporters.ts'
 import { asListed, describeTarget, type ListedTarget } from './listing.ts'
-import { isExporter, targetsOnHost, withoutPort } from './machines.ts'
+import { hostOf, isExporter, targetsOnHost, withoutPort } from './machines.ts'
 import { chosenOptionsOf, parseTarget, type TargetRequest } from './request.ts'
 import type { Replacement } from './saving.ts'
 import { TargetFiles, type FileTarget, type NewTarget } from './target-files.ts'
@@ -100,7 +100,9 @@ const removableOptions = ['name', 'job', 'keyword', 'status'] as const
 function withKeptOptions(request: TargetRequest, old: ListedTarget): TargetRequest {
   const { name, job } = old.request
   const keepsKind = request.target === old.request.target || parseTarget(request).kind === old.kind
-  const options = keepsKind && old.check !== null ? chosenOptionsOf(old.check) : {}
+  const options = { ...(keepsKind && old.check !== null && chosenOptionsOf(old.check)) }
+  // Nobody has vouched for the certificate of another host, which may get a login
+  if (hostOf(request.target) !== hostOf(old.address)) delete options.insecure
   const { everyMs: _everyMs, schedule: _schedule, ...withoutTiming } = options
   const hasNewTiming = (request.everyMs ?? request.schedule) !== undefined
 

@@ -59,6 +59,21 @@ it('keeps the job, scheme and path of an exporter that moves while it is down', 
   expect(home.labels()).toEqual(before)
 })
 
+it('checks the certificate of another host again, which could otherwise get a login unverified', async () => {
+  const home = await withTarget(site, { keyword: 'a', insecure: true })
+  expect(await home.replace('https://127.0.0.1:2/', { name: 'shop' })).toBe(`the address ${site}`)
+  expect(await home.replace('https://127.0.0.2:2/', { name: 'shop' })).toMatch(/^the address \S+ --insecure$/)
+})
+
+it.each([
+  [site, { keyword: 'a', status: '401', insecure: true, downAfter: '1m' }],
+  ['tcp://127.0.0.1:1', { job: 'db' }],
+])('lets the form remove the options of %s', async (target, flags) => {
+  const home = await withTarget(target, flags)
+  await home.saveForm(Object.fromEntries(Object.keys(flags).map((name) => [name, undefined])))
+  expect(Object.keys(home.labels()).filter((name) => /keyword|status|insecure|down_after|^job$/.test(name))).toEqual([])
+})
+
 it('gives another kind of check none of the old options', async () => {
   const home = await withTarget(site, { keyword: 'a', insecure: true })
   expect(await home.replace('tcp://127.0.0.1:1', { name: 'shop' })).toBe(`the address ${site} --keyword=a --insecure`)
