@@ -48,7 +48,8 @@ export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: N
     isDefault && exceedsDefaultRetention(disk, dataDirectory, timeMs, readableMetas(disk, dataDirectory))
   return {
     acceptingArgs: isRefused ? [`--storage.tsdb.retention.time=${printDuration(timeMs)}`] : [],
-    problem: immediateLoss(metas, retention, nowMs),
+    // A server with the same retention may have been stopped just before a block expired
+    problem: immediateLoss(metas, retention, { nowMs, toleranceMs: isRefused ? 0 : dayMs }),
     warnings: removalWarnings(retention, { oldestMs, nowMs }, 'hive').map(
       (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,
     ),
@@ -74,14 +75,13 @@ function blocksOfAllSeries(disk: Disk, dataDirectory: string): BlockMeta[] {
 function immediateLoss(
   metas: readonly BlockMeta[],
   { timeMs: retentionMs, rules, delayMs }: StatedRetention,
-  nowMs: number,
+  { nowMs, toleranceMs }: Readonly<{ nowMs: number; toleranceMs: number }>,
 ): string | null {
   const ageMs = nowMs - smallest(metas.map(({ minTime }) => minTime))
   const ageText = `this machine has samples that are ${Math.floor(ageMs / dayMs)} days old`
   const isUnlimited = retentionMs === 0
 
-  // Allow one more day: a server with the same retention may have been stopped just before a block expired
-  const isExpired = ({ maxTime }: BlockMeta): boolean => nowMs - maxTime > retentionMs + dayMs
+  const isExpired = ({ maxTime }: BlockMeta): boolean => nowMs - maxTime > retentionMs + toleranceMs
   if (retentionMs > 0 && metas.some(isExpired))
     return (
       `${ageText}, and the hive would at once remove those older than ${printDuration(retentionMs)}, ` +

@@ -358,9 +358,9 @@ describe('join', { timeout }, () => {
     )
   })
 
-  it('states the default retention if --force has accepted its losses, since the server would refuse', async () => {
+  it.each([40, 15.7])('states the default retention once --force has given up a block of %d days', async (age) => {
     const { first, second } = await twoMachines({ files: { [mainFile]: '' } })
-    for (const days of [40, 1]) {
+    for (const days of [age, 0.2]) {
       const minTime = second.host.clock.nowMs() - days * 86_400_000
       const rows = [{ labels: { __name__: 'orders' }, samples: [[minTime, 1]] }]
       writeBlock(second.host.disk, `${second.root}/var/lib/promhive`, rows, { minTime })
