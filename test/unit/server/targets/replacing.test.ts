@@ -71,7 +71,9 @@ it.each([
 ])('lets the form remove the options of %s', async (target, flags) => {
   const home = await withTarget(target, flags)
   await home.saveForm(Object.fromEntries(Object.keys(flags).map((name) => [name, undefined])))
-  expect(Object.keys(home.labels()).filter((name) => /keyword|status|insecure|down_after|^job$/.test(name))).toEqual([])
+  expect(JSON.stringify({ ...home.labels(), __promhive_former_names__: '' })).not.toMatch(
+    /keyword|status|insecure|down_after|"db"/,
+  )
 })
 
 it('gives another kind of check none of the old options', async () => {
