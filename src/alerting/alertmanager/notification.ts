@@ -17,6 +17,8 @@ export type NotifiedAlert = Readonly<{
   endsAt: Moment
   /** Whether the alert was resolved only because its target was lost. It reads the disk. Default: false. */
   hasDataEnded?: () => boolean
+  /** Whether an earlier notification has delivered this resolution to the same destination. Default: false. */
+  isRepeatedResolution?: boolean
 }>
 
 /** Why a notification is sent, as templates and webhooks see the reason. */

@@ -25,9 +25,12 @@ const isRemoved = `.Annotations.${removedAnnotation}`
 /** What precedes the summary of the alert in `.`, if that no longer fires. */
 const endPrefix = `or (and ${isRemoved} "Removed: ") (and ${hasDataEnded} "Data ended: ") "Resolved: "`
 
+/** The alerts of the notification, without the resolutions that this channel has announced already. */
+const alerts = '(or $.CommonAnnotations.AlertsToAnnounce $.Alerts)'
+
 /** Sets `$latest` to the alert that began last. It is the news, if the others were in an earlier notification. */
 const findLatest =
-  '{{ $alerts := or .Alerts.Firing .Alerts }}{{ $latest := index $alerts 0 }}' +
+  `{{ $alerts := or .Alerts.Firing ${alerts} }}{{ $latest := index $alerts 0 }}` +
   '{{ range $alerts }}{{ if .StartsAt.After $latest.StartsAt }}{{ $latest = . }}{{ end }}{{ end }}'
 
 /** Sets `$title`, for example to "[FIRING] ‹summary› (1 of 3 alerts)". It needs `findLatest`. */
@@ -53,7 +56,7 @@ const latestUrl = `${findLatest}{{ with $latest }}${makeUrl}{{ $url }}{{ end }}`
 
 /** Repeats `body` for the firing alerts, and then for the resolved ones. */
 const forEachAlert = (body: string): string =>
-  `{{ range $status := stringSlice "firing" "resolved" }}{{ range $.Alerts }}{{ if eq .Status $status }}${body}{{ end }}{{ end }}{{ end }}`
+  `{{ range $status := stringSlice "firing" "resolved" }}{{ range ${alerts} }}{{ if eq .Status $status }}${body}{{ end }}{{ end }}{{ end }}`
 
 /** Repeats `body` for the links that the alert in `.` has. In it, `.` is the URL. */
 const forEachLink = (body: (name: string) => string): string =>
@@ -76,7 +79,7 @@ const mailHtml = `<!DOCTYPE html>
 <head><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark"></head>
 <body>
 <div style="font:16px/1.4 system-ui,sans-serif;max-width:40em;overflow-wrap:anywhere;word-break:break-word">
-{{ if gt (len .Alerts) 1 }}<h1 style="font-size:20px">${title()}</h1>{{ end }}
+{{ if gt (len ${alerts}) 1 }}<h1 style="font-size:20px">${title()}</h1>{{ end }}
 ${forEachAlert(`${makeUrl}
 <div style="margin:16px 0;padding-left:12px;border-left:4px solid {{ if eq .Status "firing" }}#e5484d{{ else if ${hasDataEnded} }}#8b8d98{{ else }}#30a46c{{ end }}">
 <h2 style="font-size:18px;margin:0">{{ if ne .Status "firing" }}{{ ${endPrefix} }}{{ end }}{{ ${summary} }}</h2>
@@ -90,7 +93,7 @@ ${forEachDetail(`<p style="margin:8px 0;white-space:pre-line">${detailName}{{ .V
 </body>
 </html>`
 
-const mailText = `{{ if gt (len .Alerts) 1 }}${title()}
+const mailText = `{{ if gt (len ${alerts}) 1 }}${title()}
 
 {{ end }}${forEachAlert(`${makeUrl}{{ if ne .Status "firing" }}{{ ${endPrefix} }}{{ end }}{{ ${summary} }}
 ${stateAndTime}
@@ -104,7 +107,7 @@ const endedHeading = `{{ $word := "Removed" }}{{ range . }}{{ if not ${isRemoved
 
 /** For chats that read Markdown. The links come first, because a long message is cut. */
 function markdownMessage(escape: string): string {
-  const section = (state: string): string => `{{ with .Alerts.${state} }}
+  const section = (state: string): string => `{{ with ${alerts}.${state} }}
 
 Alerts ${state === 'Resolved' ? endedHeading : state}:
 {{ range . }}
@@ -136,7 +139,7 @@ const telegramMessage =
   '{{ with .Annotations.description }}{{ $text = printf "%s%.500s\\n" $text . }}{{ end }}' +
   '{{ $text = printf "%sAlert: %s\\n" $text $url }}' +
   `${forEachLink((name) => `{{ $text = printf "%s${name}: %s\\n" $text . }}`)}{{ end }}` +
-  `{{ if gt (len .Alerts) 1 }}{{ $text = println $text }}${appendLines('len')}{{ end }}{{ $text }}`
+  `{{ if gt (len ${alerts}) 1 }}{{ $text = println $text }}${appendLines('len')}{{ end }}{{ $text }}`
 
 /**
  * ntfy takes a request of 8,192 bytes with a message of 4,096. The Alertmanager reads the output of these templates as
@@ -152,7 +155,7 @@ export const ntfyPayload = {
 
 /** In a long list, these links would displace alerts. The title then leads to them. */
 const slackDashboard =
-  '{{ if le (len $.Alerts) 10 }}{{ with .Annotations.dashboard_url }}' +
+  `{{ if le (len ${alerts}) 10 }}{{ with .Annotations.dashboard_url }}` +
   ` · <{{ . | reReplaceAll "[|]" "%7C"${escapes.slack} }}|Dashboard>{{ end }}{{ end }}`
 
 /** By integration, the settings that replace the default texts. */
@@ -162,7 +165,9 @@ export const textsByIntegration: Readonly<Record<string, Readonly<Record<string,
     title: title(escapes.slack),
     title_link: latestUrl,
     fallback: title(escapes.slack),
-    text: `{{ range .Alerts }}{{ if ${isRemoved} }}removed{{ else if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}${slackDashboard}\n{{ end }}`,
+    text: forEachAlert(
+      `{{ if ${isRemoved} }}removed{{ else if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}${slackDashboard}\n`,
+    ),
   },
   discord: { title: title(), message: markdownMessage(escapes.discord) },
   msteamsv2: { title: title(escapes.teams), text: markdownMessage(escapes.teams) },

@@ -41,6 +41,58 @@ describe('grouping', () => {
   })
 })
 
+describe('a resolution that a rule resends', () => {
+  /** `step` posts alerts by their instance, start and end in minutes, and returns what the next messages announce. */
+  async function startRig() {
+    const rig = await startAlertmanager(alertmanagerFile(destinationsOf({ webhook: 'http://svc/' })))
+    onTestFinished(() => rig.close())
+    const startMs = rig.clock.nowMs()
+    const at = (minute: number): Date => new Date(startMs + minute * 60_000)
+    const step = async (...alerts: (readonly [string, number, number?])[]): Promise<string[]> => {
+      const posted = alerts.map(([instance, start, end = 60]) => ({
+        labels: { alertname: 'TargetDown', instance },
+        startsAt: at(start),
+        endsAt: at(end),
+      }))
+      await rig.ask('POST', '/api/v2/alerts', posted)
+      await rig.clock.advance(60_000)
+      const describeAlert = ({ labels, status, isRepeatedResolution }): string =>
+        `${labels.at(-1)} ${isRepeatedResolution ? 'repeated' : status}`
+      return rig.told.splice(0).map(({ alerts }) => alerts.map(describeAlert).join(', '))
+    }
+    return { rig, step }
+  }
+
+  it('stays in the notification, marked as repeated, and the next outage has its own', async () => {
+    const { step } = await startRig()
+    expect(await step(['a', 0])).toEqual(['a firing'])
+    expect(await step(['a', 0, 1])).toEqual(['a resolved'])
+    expect(await step(['a', 0, 1], ['b', 2])).toEqual(['a repeated, b firing'])
+    expect(await step(['a', 0, 1], ['b', 2, 3])).toEqual(['a repeated, b resolved'])
+    expect(await step(['a', 4], ['b', 2, 3])).toEqual(['a firing, b repeated'])
+    expect(await step(['a', 4, 5], ['b', 2, 3])).toEqual(['a resolved, b repeated'])
+  })
+
+  it.each([
+    ['has failed', { kind: 'failed', retry: false, reason: 'clientError', message: 'refused' }],
+    ['may have arrived', { kind: 'failed', retry: true, unsure: true, reason: 'other', message: 'no response' }],
+    ['was replaced by plain text', { kind: 'sent', fallback: { reason: 'refused', message: 'refused' } }],
+  ] as const)('is announced again if its message %s', async (_, response) => {
+    const { rig, step } = await startRig()
+    await step(['a', 0])
+    rig.responses.push(response)
+    const messages = [...(await step(['a', 0, 1])), ...(await step(['a', 0, 1], ['b', 2]))]
+    expect(messages[1]).toMatch(/^a resolved/)
+  })
+
+  it('is announced again if its message may have been shortened', async () => {
+    const { step } = await startRig()
+    await step(['a', 0], ...Array.from({ length: 10 }, (_, i) => [`m${i}`, 0] as const))
+    expect(await step(['a', 0, 1])).toEqual([expect.stringMatching(/^a resolved/)])
+    expect(await step(['a', 0, 1], ['b', 2])).toEqual([expect.stringMatching(/^a resolved/)])
+  })
+})
+
 const markup = '<b>&"x"</b> [a](http://b) *c* _d_ node_exporter'
 
 function alertsOf(count: number, extra = '') {
@@ -117,6 +169,36 @@ it.each(Object.entries(channels))('%s tells a removal from a recovery', async (_
   const text = JSON.stringify(await send(flags, removed))
   expect(text).toContain('[REMOVED] web0.example.org:9100 is down')
   expect(text).not.toMatch(/Resolved|resolved: web|[dD]ata ended/)
+})
+
+const resolved = (alert, more = {}) => ({ ...alert, status: 'resolved' as const, ...more })
+
+it.each(Object.entries(channels))('%s lists what fires before what is resolved', async (_, flags) => {
+  const [first, second] = alertsOf(2)
+  const text = JSON.stringify(await send(flags, [resolved(first), second!]))
+  expect(text).toMatch(/web1.example.org:9100 is down.*web0.example.org:9100 is down/)
+  expect(text).not.toMatch(/resolved: web0[^"]*firing: web1/)
+})
+
+it.each(Object.entries(channels))('%s reads as if a repeated resolution were absent', async (_, flags) => {
+  const repeated = resolved(alertsOf(2, '/old')[1], { isRepeatedResolution: true })
+  const contentOf = async (alerts) => {
+    const { mail, json } = await send(flags, alerts)
+    return json ?? [mail.subject, mail.headers, mail.text, mail.html]
+  }
+  const [one] = alertsOf(2)
+  for (const alerts of [[one], [resolved(one)], [...alertsOf(2), resolved(one)]])
+    expect(await contentOf([repeated, ...alerts])).toEqual(await contentOf(alerts))
+
+  const shortened = JSON.stringify(await contentOf([repeated, ...alertsOf(300)]))
+  expect(shortened).toContain('web1.example.org:9100 is down')
+  expect(shortened).not.toContain('/old')
+})
+
+it('keeps a repeated resolution in the JSON of a webhook', async () => {
+  const [one, other] = alertsOf(2)
+  const bodyWith = async (more) => (await send({ webhook: 'http://svc/' }, [resolved(one, more), other!])).json
+  expect(await bodyWith({ isRepeatedResolution: true })).toEqual(await bodyWith({}))
 })
 
 it('begins the mail with the fault, and links to the alert and its runbook', async () => {

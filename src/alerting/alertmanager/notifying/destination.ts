@@ -1,6 +1,7 @@
 // One integration of a configured receiver, such as `team/slack[0]`, and all that this peer knows about it.
 //
-//   until a reload    its gate, how long its requests take, and which notifications it has redirected
+//   until a reload    its gate, how long its requests take, which notifications it has redirected, and which
+//                     resolutions it has got
 //   across reloads    by group, the alerts that it may have, or lacks, although the notification log does not say so:
 //                       unsure        a failed attempt may have delivered them
 //                       unshared      it has got them during a partition, so another peer's entry may omit them
@@ -16,6 +17,7 @@ import type { GroupSnapshot } from './group-snapshot.ts'
 import { IntegrationLog } from './integration-log.ts'
 import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
+import { SentResolutions } from './sent-resolutions.ts'
 import { destinationOf } from './undelivered.ts'
 
 /**
@@ -34,6 +36,7 @@ export class Destination {
   readonly gate: Gate
   readonly requestTimes: RequestTimes
   readonly redirects = new RedirectBackoff()
+  readonly resolutions = new SentResolutions()
   readonly #deps: PipelineDependencies
   readonly #unlogged: UnloggedAlerts
 

@@ -364,7 +364,7 @@ export class Round {
   /** Makes one attempt and leaves the gate, which it closes if the receiver asks for a pause. */
   async #send(reason: NotificationReason): Promise<SendResult> {
     const { clock, deliveries, metrics, sends, peerTimeoutMs } = this.#deps
-    const { receiver, name, gate, requestTimes, redirects } = this.#destination
+    const { receiver, name, gate, requestTimes, redirects, resolutions } = this.#destination
     const group = this.#group
     const snapshot = this.#snapshot
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
@@ -390,6 +390,7 @@ export class Round {
       const isFiring = [...group.alerts()].some((alert) => !isResolved(alert, snapshot.atMs))
       redirects.add(group.key, snapshot, notification.repeatIntervalMs, isFiring)
     }
+    if (result.kind === 'sent' && result.fallback === undefined) resolutions.noteDelivered(notification)
     metrics.requested(receiver, name.groupName, durationMs / 1000, result.kind === 'failed')
 
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)
@@ -398,11 +399,11 @@ export class Round {
   }
 
   #buildNotification(reason: NotificationReason): Notification {
-    const { externalUrl, incidents, log } = this.#deps
+    const { externalUrl, log } = this.#deps
     const { sendResolved } = this.#destination.receiver
     const group = this.#group
     const snapshot = this.#withoutBacklogOfOthers(this.#snapshot)
-    const notifiable = alertsToSend(snapshot).map((alert) => notifiedAlert(alert, snapshot.atMs, incidents))
+    const notifiable = this.#notifiedAlerts(snapshot)
     return Object.freeze({
       groupKey: group.key,
       receiver: group.route.receiver,
@@ -415,6 +416,18 @@ export class Round {
       previousAtMs: this.#entry?.sentAtMs ?? null,
       repeatIntervalMs: repeatMs(group.route, log.retentionMs),
       nowMs: snapshot.atMs,
+    })
+  }
+
+  /** A resolution never counts as repeated while the destination may believe that its alert fires. */
+  #notifiedAlerts(snapshot: GroupSnapshot): NotifiedAlert[] {
+    const destination = this.#destination
+    let paged: ReadonlySet<bigint> | undefined
+    return alertsToSend(snapshot).map((alert) => {
+      const shown = notifiedAlert(alert, snapshot.atMs, this.#deps.incidents)
+      if (!destination.resolutions.has(this.#group.key, shown)) return shown
+      paged ??= destination.pagedHashes(this.#group)
+      return paged.has(alert.identity.hash) ? shown : Object.freeze({ ...shown, isRepeatedResolution: true })
     })
   }
 

@@ -93,6 +93,17 @@ const alertsMethods: Methods<ListValue> = {
   Resolved: { params: noParams, call: (alerts) => alertsWithStatus(alerts, 'resolved') },
 }
 
+const alertList = (items: readonly unknown[]): ListValue => new ListValue(items, 'template.Alerts', alertsMethods)
+
+/**
+ * Adds `.CommonAnnotations.AlertsToAnnounce`: the alerts without the resolutions that the destination has got already.
+ * It is a method for the same reasons as `DataEnded`.
+ */
+function withAlertsToAnnounce({ entries }: MapValue, alerts: ListValue): MapValue {
+  const AlertsToAnnounce = { params: noParams, call: () => alerts }
+  return keyValues(entries as ReadonlyMap<string, string>, { ...keyValueMethods, AlertsToAnnounce })
+}
+
 /** The keys that the fields have in the output of `toJson`. */
 const alertJsonNames = {
   Status: 'status',
@@ -169,15 +180,18 @@ export function templateData(input: TemplateInput, fromFile?: WrittenFields): St
   const alertValues = alerts.map((alert) => alertData(alert, isFromFile ? alert.endsAt : shownEnd(alert)))
   const sharedLabels = fromFile?.commonLabels ?? commonLabels(alerts.map(({ labels }) => labels))
   const sharedAnnotations = fromFile?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations))
+  const annotations = labelMap(sharedAnnotations)
+  const toAnnounce = alertValues.filter((_, index) => alerts[index]!.isRepeatedResolution !== true)
+  const hasRepeats = toAnnounce.length < alerts.length
 
   const fields = new Map<string, unknown>([
     ['Receiver', isFromFile ? input.receiver : escapedReceiver(input.receiver)],
     ['Status', fromFile?.status ?? statusOf(alerts)],
-    ['Alerts', new ListValue(alertValues, 'template.Alerts', alertsMethods)],
+    ['Alerts', alertList(alertValues)],
     ['NotificationReason', input.reason],
     ['GroupLabels', labelMap(input.groupLabels)],
     ['CommonLabels', labelMap(sharedLabels)],
-    ['CommonAnnotations', labelMap(sharedAnnotations)],
+    ['CommonAnnotations', hasRepeats ? withAlertsToAnnounce(annotations, alertList(toAnnounce)) : annotations],
     ['RouteLabels', labelMap(input.routeLabels)],
     ['ExternalURL', input.externalUrl],
   ])
@@ -189,17 +203,24 @@ export function templateData(input: TemplateInput, fromFile?: WrittenFields): St
  * Counts and common labels remain those of all alerts.
  */
 export function listingOnly(data: StructValue, count: number): StructValue {
-  const allAlerts = data.fields.get('Alerts') as ListValue
+  const fields = new Map(data.fields).set('Alerts', withListed(data.fields.get('Alerts') as ListValue, count))
+  const annotations = data.fields.get('CommonAnnotations') as MapValue
+  const toAnnounce = annotations.methods['AlertsToAnnounce']?.call(annotations, []) as ListValue | undefined
+  if (toAnnounce !== undefined)
+    fields.set('CommonAnnotations', withAlertsToAnnounce(annotations, withListed(toAnnounce, count)))
+  return new StructValue(fields, data.goType, data)
+}
+
+function withListed(allAlerts: ListValue, count: number): ListValue {
   const firingFirst = [...alertsWithStatus(allAlerts, 'firing').items, ...alertsWithStatus(allAlerts, 'resolved').items]
   const listed = new Set(firingFirst.slice(0, count))
 
   // `range` skips an `OmittedValue`, but `len` counts it.
-  // The last argument of both constructors is the struct whose options, such as `jsonNames`, the copy takes over.
+  // The constructor's last argument is the struct whose options, such as `jsonNames`, the copy takes over.
   const alerts = (allAlerts.items as readonly StructValue[]).map((alert) =>
     listed.has(alert) ? alert : new OmittedValue(alert.fields, alert.goType, alert),
   )
-  const fields = new Map(data.fields).set('Alerts', new ListValue(alerts, allAlerts.goType, allAlerts.methods))
-  return new StructValue(fields, data.goType, data)
+  return alertList(alerts)
 }
 
 /** The same data as a plain object for webhooks, which need no template values. */
