@@ -66,6 +66,13 @@ export function withAddedFlags(text: string, flags: readonly string[]): string {
   return text.slice(0, end) + flags.map((flag) => lineEnd + flag).join('') + text.slice(end)
 }
 
+/** Puts flags into the text of the file, in place of those with the same names. */
+export function withReplacedFlags(text: string, flags: readonly string[]): string {
+  const names = new Set(flags.map((flag) => flagName(flag)))
+  const others = text.replace(/^[ \t]*--.*(\r\n?|\n)?/gm, (line) => (names.has(flagName(line.trim())) ? '' : line))
+  return withAddedFlags(others, flags)
+}
+
 /** The name in `--name`, `--no-name` or `--name=value`; null for any other word. */
 export const flagName = (word: string): string | null => /^--(?:no-)?([^=]+)/.exec(word)?.[1] ?? null
 

@@ -10,7 +10,7 @@ import { errnoOf } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { FeatureName } from '../../config/features.ts'
 import { embeddedParts, inheritedFlags } from '../../config/inherited-flags.ts'
-import { serviceDirectory } from '../../config/init-layout.ts'
+import { serviceDirectory, startFile } from '../../config/init-layout.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../core/ports/node/compute.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
@@ -74,7 +74,7 @@ export async function start(commandLine: readonly string[], threads: readonly Wo
   const decision = planStart(commandLine, process.cwd())
   if (decision.kind === 'serve') {
     prepareWorkTree(decision.argv, process.cwd())
-    return serve(decision.argv, threads, () => restartProblem(commandLine, process.cwd()))
+    return serve(decision.argv, threads, () => restartProblem(commandLine, process.cwd()), decision.save)
   }
   if (decision.kind === 'help') {
     console.log(decision.text)
@@ -87,11 +87,13 @@ export async function start(commandLine: readonly string[], threads: readonly Wo
 /**
  * @param threads threads for the storage workers, which program.js has started.
  * @param checkRestart is given by `promhive start`, which can be asked to restart with the current flags of its file.
+ * @param saveFlags runs only after the start, so that flags with which the server cannot run are not saved.
  */
 export async function serve(
   argv: readonly string[],
   threads: readonly Worker[] = [],
   checkRestart?: RestartCheck,
+  saveFlags?: () => void,
 ): Promise<number> {
   nameSourcesInStacks()
   const parsed = parseServeFlags(argv, { program: 'promhive serve', version: versionText(buildInfo.version) })
@@ -263,6 +265,7 @@ export async function serve(
     const socket = settings.flags['config.reload-socket']
     if (socket !== '') void listenForReloads(socket, reload, logger)
     if (checkRestart !== undefined) void stopRequests.listenForRestarts(settings.dataDirectory, checkRestart, logger)
+    if (saveFlags !== undefined) saveAndLog(saveFlags, logger)
     if (isInstallation(settings, isStart)) void listenForBackups(settings.dataDirectory, server, logger)
   }
 
@@ -278,6 +281,15 @@ export async function serve(
   if (fence !== undefined) return endFenced(hiveNode!, fence === 'displaced', logger)
   if (stopRequests.isRestart) replaceProcess()
   return exitCodes.success
+}
+
+function saveAndLog(saveFlags: () => void, logger: Logger): void {
+  try {
+    saveFlags()
+    logger.info({ file: startFile }, 'Saved the flags')
+  } catch (thrown) {
+    logger.error({ err: messageOf(thrown) }, 'The flags are not saved, and apply only until the server stops')
+  }
 }
 
 /** Whether `promhive backup` can find this server. Other servers get no socket among their data. */

@@ -8,6 +8,7 @@ import { unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
+import { replaceFiles } from '../../core/ports/node/files/replace-files.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { appliesAccessFile } from '../../server/embedded-listeners.ts'
@@ -21,6 +22,7 @@ import {
   loginFlags,
   startFile,
   withOverrides,
+  withReplacedFlags,
 } from '../init/start-file.ts'
 
 /** The flags that let a visitor change something. */
@@ -34,15 +36,20 @@ const writingFlags = [
 ] as const
 
 export const startDescription = `Runs the server that \`promhive init\` has set up in the current directory, with the flags in ${startFile}.
-A flag on the command line replaces the one of the same name. \`promhive serve --help\` lists all flags.`
+A flag on the command line replaces the one of the same name. With \`--save\`, it does so in the file too, once the server
+has started. \`promhive serve --help\` lists all flags.`
+
+const saveFlag = '--save'
 
 export type Start =
-  Readonly<{ kind: 'serve'; argv: readonly string[] }> | Readonly<{ kind: 'help' | 'problem'; text: string }>
+  /** `save` writes the flags of the command line to the file. It is absent without `saveFlag`. */
+  | Readonly<{ kind: 'serve'; argv: readonly string[]; save?: () => void }>
+  | Readonly<{ kind: 'help' | 'problem'; text: string }>
 
 /** @param commandLine the arguments after `start`. */
 export function planStart(commandLine: readonly string[], directory: string): Start {
   if (commandLine.includes('--help') || commandLine.includes('-h'))
-    return { kind: 'help', text: `usage: promhive start [<flags>]\n\n${startDescription}` }
+    return { kind: 'help', text: `usage: promhive start [${saveFlag}] [<flags>]\n\n${startDescription}` }
 
   let text: string | null
   try {
@@ -62,6 +69,26 @@ export function planStart(commandLine: readonly string[], directory: string): St
     return { kind: 'problem', text: `${startFile} in ${directory} belongs to another user: ${advice}` }
   }
 
+  const givenFlags = commandLine.filter((word) => word !== saveFlag)
+  const start = planWithFile(text, givenFlags, directory)
+  if (start.kind !== 'serve' || !commandLine.includes(saveFlag)) return start
+
+  if (!givenFlags.every((word) => /^--.+$/.test(word)))
+    return { kind: 'problem', text: `${saveFlag} needs each flag as one word, such as --web.listen-address=:9090` }
+  // Some flags are only allowed on the command line
+  const nextStart = planWithFile(withReplacedFlags(text, givenFlags), [], directory)
+  if (nextStart.kind !== 'serve')
+    return { kind: 'problem', text: `cannot save these flags, because the next start would fail:\n${nextStart.text}` }
+  return { ...start, save: () => saveFlags(join(directory, startFile), givenFlags) }
+}
+
+function saveFlags(path: string, flags: readonly string[]): void {
+  const before = readFileSync(path)
+  replaceFiles([{ path, before, text: withReplacedFlags(decodeText(before), flags) }])
+}
+
+/** @param text the content of `startFile`. */
+function planWithFile(text: string, commandLine: readonly string[], directory: string): Start {
   const fileFlags = flagsIn(text)
   const problem = flagsProblem(fileFlags)
   if (problem !== null) return { kind: 'problem', text: problem }

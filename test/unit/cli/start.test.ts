@@ -1,6 +1,6 @@
 // Which flags `promhive start` passes to the server, and when it refuses to.
 import { spawnSync } from 'node:child_process'
-import { chownSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chownSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { defaultUrl } from '../../../src/cli/init/local-service.ts'
@@ -46,6 +46,29 @@ it.each([
   const start = planStart(given, initialized().path)
   expect(start.kind).toBe(kind)
   if (start.kind === 'serve') expect(start.argv.join(' ').match(/--web\.listen-address/g)).toHaveLength(1)
+})
+
+it('with --save, has the same flags at the next start, and keeps the comments', () => {
+  const { path } = initialized('secret')
+  const start = planStart(['--save', '--web.listen-address=:9090', '--no-config.auto-reload'], path)
+  expect(planStart([], path).argv).toContain('--web.listen-address=127.0.0.1:9090')
+  start.save()
+  expect(planStart([], path)).toEqual({ kind: 'serve', argv: start.argv })
+
+  const saved = readFileSync(join(path, startFile), 'utf8')
+  expect(saved).toMatch(/^# The flags[^]*\n# --web.enable-admin-api\n$/)
+  start.save()
+  expect(readFileSync(join(path, startFile), 'utf8')).toBe(saved)
+})
+
+it.each([
+  [['--web.listen-address=:9090'], 'without a password'],
+  [['--web.listen-address', '127.0.0.1:1'], 'as one word'],
+  [['--web.page-title=a\n--web.enable-admin-api'], 'as one word'],
+  [['--alertmanager.web.listen-address=:9093', '--web.enable-silences'], 'the next start would fail'],
+])('refuses to save %j', (given, problem) => {
+  const start = planStart(['--save', ...given], initialized().path)
+  expect(start).toEqual({ kind: 'problem', text: expect.stringContaining(problem) })
 })
 
 it('listens on all addresses only if the web configuration has users', () => {
