@@ -9,11 +9,13 @@ import { run } from '../init/service.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { pathOf, type Installation } from '../init/installation.ts'
 
-/** To be called after a change of prometheus.yml or of rules. The server watches the files of targets by itself. */
-export function reloadServer({ flags, isService }: Installation, io: ToolIo): void {
+/**
+ * To be called after a change of prometheus.yml or of rules. The server watches the files of targets by itself.
+ * @param manualAdvice is printed if the user has to reload the server.
+ */
+export function reloadServer({ flags, isService }: Installation, io: ToolIo, manualAdvice: string): void {
   if (flags['config.auto-reload']) return io.print('The server reads these changes within 30 seconds.')
-  if (!isService || unitProperty('ActiveState') !== 'active')
-    return io.print('The check begins when you reload or start the server.')
+  if (!isService || unitProperty('ActiveState') !== 'active') return io.print(manualAdvice)
 
   try {
     run(['systemctl', 'reload', 'promhive'])

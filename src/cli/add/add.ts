@@ -1,6 +1,9 @@
 // `promhive add` and `promhive remove`: what they print. Their logic is in src/server/targets.
 import { PromhiveError } from '../../core/base/errors.ts'
+import { printLocalMinutes } from '../../core/base/time/local-text.ts'
+import { isLoopback } from '../../core/model/net/address.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
+import { cronDeadline } from '../../ingest/checks/cron-deadline.ts'
 import type { CronCheck } from '../../ingest/checks/definition.ts'
 import {
   changeTargets,
@@ -24,7 +27,7 @@ import { ignoreAlso } from '../git/ignore-file.ts'
 import { describeDisks } from '../init/exporters.ts'
 import { listenerUrl } from '../init/local-service.ts'
 import { oneLine } from '../tool/terminal-text.ts'
-import type { ToolIo } from '../tool/tool-io.ts'
+import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { hiveAdvice, reloadServer } from './activation.ts'
 import { targetContext } from './context.ts'
 import { findInstallation, type Installation } from '../init/installation.ts'
@@ -100,7 +103,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
 
   const hasChangedSetup = setupChanges.length > 0
   for (const line of hiveAdvice(installation, hasChangedSetup ? 'configuration' : 'targets')) io.printError(line)
-  if (hasChangedSetup) reloadServer(installation, io)
+  if (hasChangedSetup) reloadServer(installation, io, 'The check begins when you reload or start the server.')
 }
 
 async function saveNew(trial: Trial, context: TargetContext): Promise<SavedTarget[]> {
@@ -125,21 +128,41 @@ function printChange({ file, purpose, addedText }: SetupChange, io: ToolIo): voi
   io.print('')
 }
 
-function printCrontab(check: CronCheck, token: string | null, { args, flags }: Installation, io: ToolIo): void {
+function printCrontab(check: CronCheck, token: string | null, installation: Installation, io: ToolIo): void {
   if (token === null) return io.print('Its line in the crontab stays valid. For a new token, remove the job first.')
 
-  const serverUrl = flags['web.external-url'] || listenerUrl(args, io)
+  const serverUrl = installation.flags['web.external-url'] || listenerUrl(installation.args, io)
   io.print('Report each run from the crontab. The token is shown only now:\n')
   io.print(`  ${crontabLine(check, serverUrl, token)}\n`)
-  if (isLoopbackUrl(serverUrl))
-    io.print('On another machine, replace the address by one at which that machine reaches this server.')
+
+  const { deadlineMs } = cronDeadline(check, { atMs: toolPorts.clock.nowMs(), isReport: false }, [])
+  const timezone = check.timing.timezone || 'UTC'
+  if (Number.isFinite(deadlineMs))
+    io.print(
+      `The job fails unless its first report arrives by ${printLocalMinutes(deadlineMs, timezone)} (${timezone}).`,
+    )
+  if (isLoopbackUrl(serverUrl)) printWayFromOtherMachines(installation, serverUrl, io)
+}
+
+function printWayFromOtherMachines({ flags, flagsFile, isService }: Installation, serverUrl: string, io: ToolIo): void {
+  io.print('On another machine, replace the address by one at which that machine reaches this server.')
+  const addresses = flags['web.listen-address']
+  if (!addresses.every(isLoopback)) return
+
+  const manualUrl = `${serverUrl.replace(/\/$/, '')}/manual?page=network`
+  if (isService || flagsFile.bytes === null) return io.print(`So far, only this machine reaches it: see ${manualUrl}`)
+
+  io.print('So far, only this machine reaches it. To change that, stop it and run:\n')
+  if (flags['web.access.file'] === '') io.print('  promhive user add admin --role=admin')
+  io.print(`  promhive start --save --web.listen-address=:${addresses[0]!.split(':').at(-1)}\n`)
+  io.print(`For TLS, and for the links in notifications, see ${manualUrl}`)
 }
 
 /** @param target the address or name of a target, or a machine, which stands for all its exporters. */
 export async function remove(target: string, directory: string | undefined, io: ToolIo): Promise<void> {
   const installation = findInstallation(directory, io, 'config.file')
   const context = targetContext(installation, io, 'write')
-  const { removed, dependents } = await removeTarget({ target }, context)
+  const { removed, dependents, hasChangedConfig } = await removeTarget({ target }, context)
   for (const { instance, kind } of removed) {
     io.print(`Removed ${instance}`)
     if (kind === 'cron') io.printError('Its reports are refused from now on, so remove the curl from its crontab line.')
@@ -155,4 +178,5 @@ export async function remove(target: string, directory: string | undefined, io: 
   if (remaining.length > 0)
     io.printError(`Still checked on that machine: ${remaining.map(({ instance }) => instance).join(', ')}`)
   for (const line of hiveAdvice(installation, 'targets')) io.printError(line)
+  if (hasChangedConfig) reloadServer(installation, io, 'This applies when you reload or start the server.')
 }

@@ -312,6 +312,7 @@ async function discoverExporters(
   io.print("No node exporter was found. It provides this machine's CPU, memory and disks. To install it:\n")
   io.print(`  ${nodeExporterAdvice(process.platform, osRelease())}\n`)
   io.print(`The server will expect it at ${address}, and alert while it is missing.`)
+  io.print(`To do without it, run afterwards: promhive remove ${address}`)
   if (advises) io.printError(mountsAdvice)
   return [{ job: 'node', address, disks: null }, ...foundExporters]
 }

@@ -7,6 +7,7 @@ import { addressOf, isOnLoopback, isOnlyAName, parseArgument, type Argument } fr
 import { withHiddenQuery } from './check-secrets.ts'
 import type { FilesContext } from './context.ts'
 import { machineOf, withoutPort } from './machines.ts'
+import { isOwnNodeExporter } from './own-node-job.ts'
 import { optionsOfRequest, type TargetKind, type TargetRequest } from './request.ts'
 import { settingsOfLabels } from './settings.ts'
 import { TargetFiles, type FileTarget } from './target-files.ts'
@@ -143,7 +144,9 @@ export async function findToRemove(
   // Whole files are changed, so each must come from `promhive add` and have no other targets
   const sharesFile = ({ file }: FileTarget): boolean =>
     listed.some((other) => other.file === file && !matching.includes(other))
-  const unremovable = matching.find((target) => !files.isAdded(target) || sharesFile(target))
+  const unremovable = matching.find(
+    (target) => (!files.isAdded(target) || sharesFile(target)) && !isOwnNodeExporter(target, listed, files),
+  )
   if (unremovable !== undefined)
     throw new PromhiveError(
       'BAD_REQUEST',

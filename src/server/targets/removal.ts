@@ -4,6 +4,7 @@ import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import { editableLabels } from './changes.ts'
 import type { FilesContext } from './context.ts'
 import { describeTarget, editableTargets, findById, findToRemove, type ListedTarget } from './listing.ts'
+import { removeOwnNodeJob } from './own-node-job.ts'
 import { namesOf, positionOf } from './parents.ts'
 import { TargetFiles } from './target-files.ts'
 
@@ -13,6 +14,8 @@ export type Removal = Readonly<{
   removed: readonly ListedTarget[]
   /** The names of the targets that were behind a removed one, and now page by themselves. */
   dependents: readonly string[]
+  /** Whether prometheus.yml has changed, which the server must then load. */
+  hasChangedConfig: boolean
 }>
 
 /** Throws if nothing is selected. */
@@ -25,7 +28,9 @@ export async function removeTarget(selection: Selection, context: FilesContext):
   const remaining = listed.filter((target) => !selected.includes(target))
   const remainingNames = new Set(remaining.map(positionOf).flatMap(namesOf))
   const hasEnded = (name: string): boolean => !remainingNames.has(name)
-  for (const { file, instance, labels } of selected) {
+  const ofConfig = selected.find(({ file }) => file === files.config.file)
+  if (ofConfig !== undefined) removeOwnNodeJob(ofConfig, files, context)
+  for (const { file, instance, labels } of selected.filter((target) => target !== ofConfig)) {
     const formerNames = formerNamesOf(labels).map((former) => former.instance)
     files.remove(file, [instance, ...formerNames.filter(hasEnded)])
   }
@@ -43,5 +48,6 @@ export async function removeTarget(selection: Selection, context: FilesContext):
   return {
     removed: selected.map((target) => describeTarget(target, files.idOf(target.file), files)),
     dependents: dependents.map(({ instance }) => instance),
+    hasChangedConfig: ofConfig !== undefined,
   }
 }

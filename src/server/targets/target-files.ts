@@ -222,6 +222,13 @@ export class TargetFiles {
     this.#removeSecrets(path)
   }
 
+  /** Leaves the tombstone of an exporter that had no file of its own. */
+  markRemoved(instance: string): void {
+    this.makeFolder('machines')
+    const path = this.#pathForName(join(this.#directory, targetDirectories.machines), instance)
+    if (!pathExists(path)) this.#removeFile(path)
+  }
+
   #removeSecrets(targetFile: string): void {
     if (pathExists(secretFileOf(targetFile))) this.#removeFile(secretFileOf(targetFile))
   }

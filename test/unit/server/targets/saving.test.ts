@@ -43,6 +43,20 @@ it('a changed target keeps the permissions of its file', async () => {
   expect([home.labels()[0].__promhive_check_every__, statSync(path).mode & 0o777]).toEqual(['2d', 0o600])
 })
 
+it('says when the first report of a cron job is due', async () => {
+  const output = await setUp().add('cron://backup', { schedule: '0 4 * * *', timezone: 'Asia/Tokyo', grace: 600_000 })
+  expect(output).toMatch(/first report arrives by \d{4}-\d\d-\d\d 04:10 \(Asia\/Tokyo\)\.\n/)
+})
+
+it.each([
+  ['--web.listen-address=127.0.0.1:9091', /user add .*\n  promhive start --save --web.listen-address=:9091\n/],
+  ['--web.listen-address=127.0.0.1:9091\n--web.access.file=access.yml', /run:\n\n  promhive start --save/],
+  ['--web.listen-address=:9091', /that machine reaches this server\.\n(?!So far)/],
+])('with %j, says how a cron job on another machine can report', async (flags, advice) => {
+  const home = installationWith({ ...olderInit, 'promhive.flags': flags })
+  expect(await home.add('cron://backup', { every: day })).toMatch(advice)
+})
+
 it('stores only the hash of a token, and keeps it and added labels through a change', async () => {
   const home = setUp()
   const output = await home.add('cron://backup', { every: day })
