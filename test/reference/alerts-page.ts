@@ -61,6 +61,7 @@ function describeRule(rule: Rule): string[] {
 function withPlaceholders(template: string): string {
   return template
     .replace(/\{\{ with \$labels\.cause \}\}(.*?)\{\{ \. \}\}(\)?).*/, '$1‹cause›$2')
+    .replace(/\{\{ with \$labels\.machine \}\}(.*?)\{\{ \. \}\}\{\{ end \}\}/, '$1‹machine›')
     .replace(/\{\{ if .*\{\{ else \}\}(.*)\{\{ end \}\}/, '$1')
     .replace(/\{\{ \$(?:labels\.)?(\w+).*?\}\}/g, '‹$1›')
     .replace(/\.?$/, '.')

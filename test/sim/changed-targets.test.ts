@@ -431,7 +431,7 @@ describe('a removal', { timeout: 120_000 }, () => {
 
 describe('a firing built-in rule', { timeout: 120_000 }, () => {
   const builtInRules = { services: ['nginx'], down_after: '2m' }
-  const text = 'The exporter at old cannot reach nginx'
+  const text = 'nginx is not responding, or refuses its exporter at old'
   const turnedOff = { ...builtInRules, disabled: ['NginxDown'] }
 
   it.each([

@@ -130,12 +130,13 @@ function lookupOf(series: readonly SeriesRuns[], exporterSignals: readonly Expor
   )
   return {
     runsOf: (metric, labels) => byLabels.get(labelsKey(withLabel(labels, metricNameLabel, metric))) ?? noRuns,
-    signalsOf: (labels) =>
-      failedSignals.filter((signal) =>
-        labelPairs(labels).every(([name, value]) => labelValue(signal.labels, name) === value),
-      ),
+    signalsOf: (labels) => failedSignals.filter((signal) => isSignalOf(signal.labels, labels)),
   }
 }
+
+/** A signal has all labels of its exporter, and may have further ones. */
+export const isSignalOf = (signal: Labels, exporter: Labels): boolean =>
+  labelPairs(exporter).every(([name, value]) => labelValue(signal, name) === value)
 
 function historyOf(
   target: Target,

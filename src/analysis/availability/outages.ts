@@ -1,9 +1,10 @@
 // Adds the causes and the incidents to the outages of a target.
 import type { Outage } from '../../../protocols/http/availability/reports.ts'
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../../core/model/labels.ts'
-import { selectorOf, slicesOf } from './histories.ts'
+import { isSignalOf, selectorOf, slicesOf } from './histories.ts'
 import { isScraped } from './kinds.ts'
 import { outageAlertNames } from './maintenance/coverage.ts'
 import { availabilityMetrics } from './series.ts'
@@ -51,8 +52,24 @@ async function readCauses(source: ReportSource, target: Target, range: HalfOpenR
         if (value === 1) causes.push({ text, firstMs: runs.firstTimes[i]!, lastMs: runs.lastTimes[i]! })
       }
     }
+    if (isScraped(target.kind)) appendAll(causes, await readServiceCauses(source, target, slice))
   }
   return causes.sort((a, b) => a.firstMs - b.firstMs)
+}
+
+/** No cause is recorded while an exporter can be scraped, but cannot reach its service. */
+async function readServiceCauses(source: ReportSource, target: Target, slice: HalfOpenRange): Promise<Cause[]> {
+  const metrics = source.exporterSignals.map(({ metric }) => metric)
+  if (metrics.length === 0) return []
+
+  const signals = await source.runs(selectorOf(metrics, [target]), slice)
+  return signals
+    .filter((signal) => target.series.some(({ labels }) => isSignalOf(signal.labels, labels)))
+    .flatMap(({ runs: { values, firstTimes, lastTimes } }) =>
+      Array.from(values.keys())
+        .filter((i) => values[i] === 0)
+        .map((i) => ({ text: 'service not responding', firstMs: firstTimes[i]!, lastMs: lastTimes[i]! })),
+    )
 }
 
 function causesOf({ startMs, endMs }: Span, causes: readonly Cause[]): string[] {

@@ -6,6 +6,7 @@ import {
   type TargetAvailability,
 } from '../../../protocols/http/availability/reports.ts'
 import { objectiveWindowMs } from '../../../protocols/http/availability/objectives.ts'
+import { suggestionOf } from '../../../protocols/http/similar-names.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import type { HalfOpenRange } from '../../core/base/time/ranges.ts'
@@ -137,6 +138,11 @@ export class AvailabilityReports implements AvailabilityService {
 function onlyTarget(name: string, targets: readonly Target[], source: ReportSource): Target {
   if (targets.length === 1) return targets[0]!
   if (targets.length === 0) throw new PromhiveError('BAD_REQUEST', unknownTargetMessage(name, source))
+
+  // Only ids tell apart targets of the same name
+  const names = targets.map((target) => target.name)
+  if (new Set([name, ...names]).size > names.length)
+    throw new PromhiveError('BAD_REQUEST', `${quote(name)} stands for ${targets.length} targets.${suggestionOf(names)}`)
 
   const examples = targets.slice(0, 5).map(({ id, labels }) => `${id} for ${printLabels(labels)}`)
   throw new PromhiveError(

@@ -42,6 +42,8 @@ export const downAlertOf = ({ name }: Service): string => `${name[0]!.toUpperCas
 
 function serviceDown(service: Service, upMetric: string, settings: RuleSettings): Omit<BuiltInRule, 'group'> {
   const { name } = service
+  // A title such as "MySQL and MariaDB" names alternatives
+  const subject = `${service.title.replace(' and ', ' or ')}{{ with $labels.machine }} on {{ . }}{{ end }}`
   const signal: Signal = { selector: upMetric, failure: 0 }
   const outage = outageRule(signal, settings, { [ruleAnnotations.unknownWhile]: 'up == 0' })
   return {
@@ -49,7 +51,7 @@ function serviceDown(service: Service, upMetric: string, settings: RuleSettings)
     expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric, { hasOwnLabels: true }),
     ...outage,
     forMs: 2 * minuteMs,
-    summary: `The exporter at {{ $labels.instance }} cannot reach ${name}`,
+    summary: `${subject} is not responding, or refuses its exporter at {{ $labels.instance }}`,
     runbook: 'runbook-targets#a-service-is-down',
     // Exporters without a job get rules too, because `promhive add` may find them later
     selectorCheck: settings.jobs.has(name) ? undefined : 'false',

@@ -39,7 +39,10 @@ const kinds = {
       `promhive_check_error ${Number(hasFailed)}\n${hasFailed ? 'promhive_check_cause{cause="no ping"} 1' : ''}`,
     'Promhive cannot check NAME: no ping',
   ],
-  PostgresDown: [(hasFailed) => `pg_up ${Number(!hasFailed)}`, 'The exporter at NAME cannot reach postgres'],
+  PostgresDown: [
+    (hasFailed) => `pg_up ${Number(!hasFailed)}`,
+    'PostgreSQL is not responding, or refuses its exporter at NAME',
+  ],
 } as const
 type Kind = keyof typeof kinds
 

@@ -383,3 +383,24 @@ it('gives each outage its causes and the incident of its alert', async () => {
     { startMs: at(10), endMs: at(20), isOngoing: false, causes: ['timeout', 'HTTP 503'], incidentId: 'down' },
   ])
 })
+
+it('suggests the names of the targets of a machine, and ids only for namesakes', async () => {
+  const outagesOf = (name: string, ...labelSets: object[]) =>
+    reportsOf(labelSets.map((labels) => series('up', labels, 0, now))).outages(name, { days: 1 }, caller)
+  await expect(outagesOf('db1', { instance: 'db1:9100' }, { instance: 'db1:9187' })).rejects.toThrow(
+    '"db1" stands for 2 targets. Did you mean db1:9100 or db1:9187?',
+  )
+  await expect(outagesOf('db1', { instance: 'db1:9100' }, { instance: 'db1:9100', job: 'other' })).rejects.toThrow(
+    'Give the id of one',
+  )
+})
+
+it('names the cause of an outage in which only the exporter responds', async () => {
+  const web = { instance: 'web:9113' }
+  const reports = reportsOf([
+    series('up', web, 0, now, downIn(100, 110)),
+    series('nginx_up', { ...web, own: 'label' }, 0, 100, downIn(10, 40)),
+  ])
+  const { list } = await reports.outages('web:9113', { days: 1 }, caller)
+  expect(list.outages.map(({ causes }) => causes)).toEqual([[], ['service not responding']])
+})
