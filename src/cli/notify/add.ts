@@ -114,7 +114,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
 
   const notes =
     audience.kind === 'team'
-      ? teamNotes(file.current, draft.version, audience.team)
+      ? teamNotes(file, draft.version, audience.team)
       : routingNotes(file.current, draft, audience)
   for (const note of notes) io.print(oneLine(note))
   if (file.exposesSecrets) io.printError(`Warning: every user may read ${file.path}, with the secrets in it.`)
@@ -216,7 +216,8 @@ function passwordNotes({ version: { config }, additions }: Draft): Set<string> {
 const printAll = (routes: readonly RouteOptions[]): string =>
   routes.map(({ matchers }) => printMatchers(matchers)).join(', ')
 
-function teamNotes(before: Version, after: Version, team: string): string[] {
+function teamNotes(file: ServerFile, after: Version, team: string): string[] {
+  const before = file.current
   const notes: string[] = []
   if (defaultChannelsOf(after).length === 0)
     notes.push(
@@ -232,7 +233,18 @@ function teamNotes(before: Version, after: Version, team: string): string[] {
   const dropping = earlierRoutes.filter((route) => !isHeartbeatRoute(route) && dropsAlerts(after.config, route, team))
   if (dropping.length > 0) notes.push(`Your routes drop the alerts ${printAll(dropping)}, also for this team.`)
   if (precedesOwnRoutes(top, teamRoute)) notes.push('Your own routes still apply to these alerts.')
+  if (hasTargets(team, file)) return notes
   return [...notes, `To give a target this team: promhive add TARGET --replace --team=${shellWord(team)}`]
+}
+
+/** False if prometheus.yml cannot be read: a separate Alertmanager has none. */
+function hasTargets(team: string, file: ServerFile): boolean {
+  try {
+    return file.knownTargets().some((target) => target.team === team)
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError) return false
+    throw thrown
+  }
 }
 
 /** What the user's own routes mean for the new channel, and the other way round. */

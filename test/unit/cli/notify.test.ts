@@ -564,3 +564,10 @@ describe('promhive check', () => {
     expect(warnings()).toEqual([expect.stringMatching(/{severity="critical"} misses .* Move it above/)])
   })
 })
+
+it('advises giving a target the team only while none has it', async () => {
+  const { directory, notify } = setUp(olderFile)
+  writeFileSync(join(directory, 'targets/db.yml'), '- { targets: [b:1], labels: { team: db } }')
+  expect(await notify('add', '--webhook=http://127.0.0.1:1/a', '--team=shop')).toContain('To give a target this team')
+  expect(await notify('add', '--webhook=http://127.0.0.1:1/b', '--team=db')).toMatch(/^Added (?![^]*To give a target)/)
+})

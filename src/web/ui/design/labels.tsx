@@ -25,15 +25,29 @@ export function Long({ text, most = 300 }: { text: string; most?: number }) {
   const [isOpen, setOpen] = useState(false)
   // A text that is only a little too long is shown whole, because its end takes no more room than the button
   const isWorthTruncating = text.length >= most * 1.5
-  if (isOpen || !isWorthTruncating) return <>{text}</>
+  if (isOpen || !isWorthTruncating) return <>{withWholeFlags(text)}</>
   return (
     <>
-      {text.slice(0, most)}
+      {withWholeFlags(text.slice(0, most))}
       {' … '}
       <Button kind="link" onClick={() => setOpen(true)}>
         {countText(text.length - most)} more
       </Button>
     </>
+  )
+}
+
+/** Browsers would break a line at the dashes of a flag such as `--heartbeat=URL`. */
+function withWholeFlags(text: string) {
+  if (!text.includes(' --')) return text
+  return text.split(/(?<= )(--[a-z][\w.=-]*)/).map((part, index) =>
+    index % 2 === 0 ? (
+      part
+    ) : (
+      <span key={index} class={styles.flag}>
+        {part}
+      </span>
+    ),
   )
 }
 

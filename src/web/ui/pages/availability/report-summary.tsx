@@ -47,6 +47,8 @@ export function Totals({ targets: all, objectives }: TotalsProps) {
   )
   if (known.length === 0) return objectivesMet && <KeyFigures>{objectivesMet}</KeyFigures>
 
+  const withoutData = targets.length > known.length && `${countText(targets.length - known.length)} more without data`
+  const withoutCronJobs = all.length > targets.length && 'cron jobs not counted'
   const withoutOutages = known.filter(({ outageCount }) => outageCount === 0)
   const [worst] = known.toSorted((a, b) => longestMs(b) - longestMs(a)) as [TargetAvailability]
   return (
@@ -56,9 +58,11 @@ export function Totals({ targets: all, objectives }: TotalsProps) {
         value={countText(withoutOutages.length)}
         suffix={`of ${countText(known.length)}`}
       >
-        {targets.length > known.length && `${countText(targets.length - known.length)} more without data`}
+        {[withoutData, withoutCronJobs].filter(Boolean).join(', ')}
       </KeyFigure>
-      <KeyFigure name="Outages" value={countText(known.reduce((sum, { outageCount }) => sum + outageCount, 0))} />
+      <KeyFigure name="Outages" value={countText(known.reduce((sum, { outageCount }) => sum + outageCount, 0))}>
+        {withoutCronJobs}
+      </KeyFigure>
       <KeyFigure name="Longest outage" value={longestMs(worst) > 0 ? lengthText(longestMs(worst)) : '–'}>
         {longestMs(worst) > 0 && shortName(worst)}
       </KeyFigure>
