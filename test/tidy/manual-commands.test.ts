@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { expect, it } from 'vitest'
 import { collectPages } from '../../scripts/build/manual/pages.ts'
 import { trialFlagTable } from '../../src/analysis/trial/flags.ts'
+import { saveFlag } from '../../src/cli/serve/start.ts'
 import type { FlagSpec } from '../../src/config/flag-parser.ts'
 import { toolEntries } from '../reference/command-pages.ts'
 import { servers } from '../reference/flag-pages.ts'
@@ -17,7 +18,7 @@ const serverFlags = new Map(servers.map(({ name, flags }) => [name, namesOf(flag
 const serveFlags = serverFlags.get('serve')
 const flagTables = new Map([
   ...serverFlags,
-  ['start', serveFlags],
+  ['start', [...serveFlags, saveFlag]],
   ['try', [...serveFlags, ...namesOf(trialFlagTable)]],
 ])
 const { single, families } = toolEntries()

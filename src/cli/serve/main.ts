@@ -107,16 +107,14 @@ export async function serve(
   }
 
   const isStart = checkRestart !== undefined
-  const setupProblem = isStart ? null : droppedSetupProblem(parsed.flags, parsed.given)
-  const refusals = [...refusedFlags(parsed), ...(setupProblem === null ? [] : [setupProblem])]
+  const refusals = refusalsOf(parsed, { isStart })
   if (refusals.length > 0) {
     for (const line of refusals) console.error(line)
     return exitCodes.invalidConfiguration
   }
 
   loadMachineZones()
-  const logFormat = parsed.flags['log.format'] as LogFormat
-  const logger = nodeLogger({ level: parsed.flags['log.level'] as LogLevel, format: logFormat })
+  const { logger, logFormat } = loggerOf(parsed)
   logFlagNotices(parsed, logger)
 
   // The storage workers load their code while this thread loads the rest
@@ -330,6 +328,12 @@ async function openPushgateway(
 
 type ParsedFlags = Extract<ReturnType<typeof parseServeFlags>, { kind: 'flags' }>
 
+/** Why the server must not start with these flags. */
+function refusalsOf(parsed: ParsedFlags, { isStart }: Readonly<{ isStart: boolean }>): string[] {
+  const setupProblem = isStart ? null : droppedSetupProblem(parsed.flags, parsed.given)
+  return [...refusedFlags(parsed), ...(setupProblem === null ? [] : [setupProblem])]
+}
+
 /** A message for each flag or feature that `serve` would have to ignore. */
 function refusedFlags(parsed: ParsedFlags): string[] {
   const unsupportedFeatures = [...parsed.features].filter(
@@ -339,6 +343,11 @@ function refusedFlags(parsed: ParsedFlags): string[] {
     ...unsupportedFlags(parsed, actedOnFlags),
     ...unsupportedFeatures.map((name) => `--enable-feature=${name} is not supported yet by this program`),
   ]
+}
+
+function loggerOf({ flags }: ParsedFlags): Readonly<{ logger: ReturnType<typeof nodeLogger>; logFormat: LogFormat }> {
+  const logFormat = flags['log.format'] as LogFormat
+  return { logger: nodeLogger({ level: flags['log.level'] as LogLevel, format: logFormat }), logFormat }
 }
 
 function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {

@@ -39,7 +39,7 @@ export const startDescription = `Runs the server that \`promhive init\` has set 
 A flag on the command line replaces the one of the same name. With \`--save\`, it does so in the file too, once the server
 has started. \`promhive serve --help\` lists all flags.`
 
-const saveFlag = '--save'
+export const saveFlag = '--save'
 
 export type Start =
   /** `save` writes the flags of the command line to the file. It is absent without `saveFlag`. */
