@@ -55,11 +55,10 @@ describe.skipIf(skipped || !previousImage)(`a hive without a login ${skipped}`, 
 
   it('is upgraded and locked in two steps', async () => {
     await expect(installation.deploy(values)).rejects.toThrow('mode=optional')
-    const optional = mergeValues(values, { hive: { nats: { login: { mode: 'optional' } } } })
-    expect(await step(() => installation.deploy(optional))).toContain(`WARNING: ${warning}`)
+    expect(await step(() => installation.upgrade('hive.nats.login.mode=optional'))).toContain(`WARNING: ${warning}`)
     await expectLogin(installation, { isRequired: false })
 
-    expect(await step(() => installation.set('hive.nats.login.mode=required'))).not.toContain(warning)
+    expect(await step(() => installation.upgrade('hive.nats.login.mode=required'))).not.toContain(warning)
     await expectLogin(installation, { isRequired: true })
   })
 
@@ -71,7 +70,7 @@ describe.skipIf(skipped || !previousImage)(`a hive without a login ${skipped}`, 
       metadata: { name: 'new' },
       stringData,
     })
-    await expect(installation.set('hive.nats.login.existingSecret=new')).rejects.toThrow('Replace the password')
+    await expect(installation.upgrade('hive.nats.login.existingSecret=new')).rejects.toThrow('Replace the password')
 
     const old = { user: 'promhive', existingSecret: 'promhive-nats-login' }
     const next = { user: 'promhive-2', existingSecret: 'new' }
@@ -132,7 +131,7 @@ describe.skipIf(skipped)(`a new hive ${skipped}`, { timeout: stepMs }, () => {
       stringData: { password },
     }
     await installation.kubectl('create -f -', secret)
-    await installation.set('hive.nats.login.existingSecret=promhive-nats-login')
+    await installation.upgrade('hive.nats.login.existingSecret=promhive-nats-login')
     await expectLogin(installation, { isRequired: true })
     await expect.poll(() => installation.query('up'), patiently).not.toEqual([])
   })

@@ -40,7 +40,8 @@ describe.skipIf(skipped)(`pods become ready ${skipped}`, { timeout: stepMs }, ()
   it('when both replicas of some shards are gone', async () => {
     await installation.kubectl('delete pvc data-promhive-1 data-promhive-2 --wait=false')
     await replace('promhive-1', 'promhive-2')
-    const targetsUp = () => installation.get('services/promhive:9090', '/api/v1/query?query=up')
+    // Queries that need the lost samples fail by default
+    const targetsUp = () => installation.get('services/promhive:9090', '/api/v1/query?query=up&partial_response=true')
     await expect.poll(async () => (await targetsUp()).data.result, patiently).not.toEqual([])
   })
 })

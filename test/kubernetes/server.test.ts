@@ -1,13 +1,14 @@
 // The life of a default installation, under writes and outages. Each test continues from the one before.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { mergeValues } from '../../src/config/chart/helm-values.ts'
-import { Installation, patiently, skipped, stepMs } from '../support/kubernetes/installation.ts'
+import { Installation, patiently, previousImage, skipped, stepMs } from '../support/kubernetes/installation.ts'
 import {
   deployWithWorkload,
   expectNoFalseAlerts,
   expectNothingLost,
   workloadValues,
 } from '../support/kubernetes/workload-checks.ts'
+import { releases } from '../support/releases.ts'
 
 describe.skipIf(skipped)(`one server ${skipped}`, { timeout: stepMs }, () => {
   const installation = new Installation()
@@ -16,8 +17,14 @@ describe.skipIf(skipped)(`one server ${skipped}`, { timeout: stepMs }, () => {
   const reloadsSuccessful = () =>
     installation.values('last_over_time({__name__=~"(prometheus|alertmanager)_config_last_reload_successful"}[45s])')
 
-  beforeAll(() => deployWithWorkload(installation, () => deploy({})), stepMs)
+  const install = () => (previousImage ? installation.deployEarlier(releases.at(-1), workloadValues) : deploy({}))
+  beforeAll(() => deployWithWorkload(installation, install), stepMs)
   afterAll(() => installation.remove(), stepMs)
+
+  it.skipIf(!previousImage)('is upgraded from the last release', async () => {
+    await installation.upgrade()
+    await expectNothingLost(installation, ['promhive-0'])
+  })
 
   it('refuses a route without its receiver', async () => {
     const values = { alertmanager: { config: { receivers: [{ name: 'team' }] } } }

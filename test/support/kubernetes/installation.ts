@@ -61,10 +61,14 @@ export class Installation {
     await this.deploy({ ...values, ...imageValues(previousImage) }, join(path, 'charts/promhive')).finally(remove)
   }
 
-  /** Changes one value, as the manual does. @param setting such as `hive.enabled=true`. */
-  set(setting) {
-    const flags = ['--reset-then-reuse-values', `--set=${setting}`, '--wait', '--timeout=10m']
-    return this.helm(['upgrade', 'promhive', chartDirectory, ...flags])
+  /**
+   * Upgrades to this chart and image with the installed values, as the manual does.
+   * @param settings changes, such as `hive.enabled=true`.
+   */
+  upgrade(...settings) {
+    const changes = settings.map((setting) => `--set=${setting}`)
+    const flags = ['--reset-then-reuse-values', '--values=-', ...changes, '--wait', '--timeout=10m']
+    return this.helm(['upgrade', 'promhive', chartDirectory, ...flags], imageValues(PROMHIVE_IMAGE))
   }
 
   async restart(...statefulSets) {

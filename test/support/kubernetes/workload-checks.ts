@@ -59,7 +59,8 @@ export async function deployWithWorkload(installation, deploy) {
 
 /** Every outage so far has paged, and each of these pods returns every acknowledged sample. */
 export async function expectNothingLost(installation, pods) {
-  const { seriesCount, acknowledged, failedWrites, queries, silentGaps, outages } = await reportOf(installation)
+  const { seriesCount, outageMs, acknowledged, failedWrites, queries, silentGaps, outages } =
+    await reportOf(installation)
   console.log(
     JSON.stringify({ samples: acknowledged.length * seriesCount, failedWrites, queries, outages: outages.length }),
   )
@@ -81,7 +82,14 @@ export async function expectNothingLost(installation, pods) {
   const unpaged = async () => [...new Set(outages.map(String)).difference(new Set(await paged('firing')))]
   await expect.poll(unpaged, { ...patiently, timeout: 120_000 }).toEqual([])
 
-  expect(await paged('resolved')).not.toContain('lasting')
+  const isOver = ({ labels: { outage }, atMs }) => outage !== 'lasting' && atMs >= Number(outage) + outageMs
+  const { pages } = await reportOf(installation)
+  const resolutions = pages.filter(({ status, labels }) => status === 'resolved' && labels.alertname === rule.alert)
+  expect(
+    resolutions.filter((page) => !isOver(page)),
+    'resolved during the outage',
+  ).toEqual([])
+
   const times = async (state) =>
     (await installation.query(`ALERTS{outage="lasting",alertstate="${state}"}[1d]`))[0].values.map(([time]) => time)
   expect((await times('pending')).at(-1), 'a firing alert was pending again').toBeLessThan((await times('firing'))[0])
@@ -101,4 +109,8 @@ export async function expectNoFalseAlerts(installation) {
   const failures = await installation.query('max_over_time(alertmanager_notifications_failed_total[1d]) > 0')
   const fired = await names('last_over_time(ALERTS{alertstate="firing"}[1d])')
   expect(fired, `failed notifications: ${JSON.stringify(failures)}`).toEqual([])
+
+  // BlindSpot has no rule, and so no series
+  const { pages } = await reportOf(installation)
+  expect(pages.filter(({ labels }) => !unrelatedAlerts.test(labels.alertname))).toEqual([])
 }

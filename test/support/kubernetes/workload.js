@@ -11,6 +11,7 @@ const outageMs = 90_000
 
 const report = {
   seriesCount,
+  outageMs,
   /** The timestamps of acknowledged writes. */
   acknowledged: [],
   failedWrites: 0,
@@ -50,7 +51,9 @@ async function write() {
 
 async function query() {
   const expected = report.acknowledged.length * seriesCount
-  const { data, warnings } = JSON.parse(await send('/api/v1/query?query=sum(count_over_time(workload_sample[1d]))'))
+  // By default, a missing shard is an error, which would count like a pod that is stopping
+  const path = '/api/v1/query?query=sum(count_over_time(workload_sample[1d]))&partial_response=true'
+  const { data, warnings } = JSON.parse(await send(path))
   const found = Number(data.result[0]?.value[1] ?? 0)
   if (warnings?.length > 0) {
     report.queries.warned++
