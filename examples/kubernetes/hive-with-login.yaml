@@ -3579,7 +3579,11 @@ data:
           description: '{{ $value }} shards lack a copy. They are made anew as soon as
             enough nodes live.'
           summary: The hive has fewer copies of some samples than it should have.
-        expr: max(promhive_cluster_shards_short_of_copies{job="promhive"}) > 0
+        expr: |
+          max(
+            promhive_cluster_shards_short_of_copies{job="promhive"}
+            and time() - timestamp(promhive_cluster_shards_short_of_copies{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 15m
         labels:
           severity: warning
@@ -3588,7 +3592,11 @@ data:
           description: No living node has a whole copy of {{ $value }} shards, so that
             answers are incomplete.
           summary: Some samples of the hive cannot be read.
-        expr: max(promhive_cluster_shards_away{job="promhive"}) > 0
+        expr: |
+          max(
+            promhive_cluster_shards_away{job="promhive"}
+            and time() - timestamp(promhive_cluster_shards_away{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels:
           severity: critical
@@ -3605,7 +3613,11 @@ data:
         annotations:
           description: Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.
           summary: A node is much slower than the others, which do its work.
-        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) > 0
+        expr: |
+          max by (member, part) (
+            promhive_cluster_slow_node{job="promhive"}
+            and time() - timestamp(promhive_cluster_slow_node{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels:
           severity: warning
@@ -3622,8 +3634,11 @@ data:
           description: Check the disk and the log of {{ $labels.server }}. If its disk
             was full, restart it.
           summary: A NATS server is missing or behind, so the next failure may stop NATS.
-        expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"})
-          > 0
+        expr: |
+          max by (server) (
+            promhive_cluster_nats_server{job="promhive", state!="current"}
+            and time() - timestamp(promhive_cluster_nats_server{job="promhive", state!="current"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels:
           severity: warning
@@ -3632,8 +3647,11 @@ data:
           description: Check the routes, firewall, DNS and credential files of {{ $labels.member
             }}.
           summary: A node cannot reach its targets, so other nodes scrape them.
-        expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"})
-          > 0
+        expr: |
+          max by (member) (
+            promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}
+            and time() - timestamp(promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels:
           severity: warning
@@ -3643,7 +3661,11 @@ data:
             }}.
           summary: A node is down or takes no work, so targets that only it can scrape
             are not watched.
-        expr: max by (member) (promhive_cluster_idle_node{job="promhive"})
+        expr: |
+          max by (member) (
+            promhive_cluster_idle_node{job="promhive"}
+            and time() - timestamp(promhive_cluster_idle_node{job="promhive"}) < 3 * 30s
+          )
         for: 10m
         labels:
           severity: warning
@@ -3672,8 +3694,11 @@ data:
         annotations:
           description: Nothing listens at {{ $labels.address }} in {{ $labels.member }}.
           summary: A node cannot connect to a receiver on loopback.
-        expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"})
-          > 0
+        expr: |
+          max by (member, address) (
+            promhive_cluster_missing_receiver{job="promhive"}
+            and time() - timestamp(promhive_cluster_missing_receiver{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 10m
         labels:
           severity: warning
@@ -3704,7 +3729,9 @@ data:
           description: '{{ $labels.namespace }}/{{ $labels.pod }} keeps its samples until
             it hears the others again.'
           summary: A node cannot hear the hive.
-        expr: promhive_cluster_cut_off{job="promhive"} == 1
+        expr: |
+          promhive_cluster_cut_off{job="promhive"} == 1
+          and time() - timestamp(promhive_cluster_cut_off{job="promhive"}) < 3 * 30s
         for: 5m
         labels:
           severity: warning

@@ -1,4 +1,8 @@
 # What is worth an alert of Promhive itself, besides the rules for a Prometheus. docs/operations.md and docs/hive.md say more of these metrics.
+#
+# In a rollout, the node that scrapes a replaced pod may stop before it has marked that pod's series stale. The pod's last report, such as a restarting
+# NATS server, would then count for five more minutes. So alerts on the hive ignore samples that are older than three scrapes. templates/rules.yaml
+# replaces the 30s in `3 * 30s` with the actual interval.
 groups:
   - name: promhive
     rules:
@@ -111,14 +115,22 @@ groups:
           summary: Another server holds the external labels of this one in the bucket, so nothing is uploaded under them.
           description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says what to do.'
       - alert: PromhiveShardsShortOfCopies
-        expr: max(promhive_cluster_shards_short_of_copies{job="promhive"}) > 0
+        expr: |
+          max(
+            promhive_cluster_shards_short_of_copies{job="promhive"}
+            and time() - timestamp(promhive_cluster_shards_short_of_copies{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: The hive has fewer copies of some samples than it should have.
           description: '{{ $value }} shards lack a copy. They are made anew as soon as enough nodes live.'
       - alert: PromhiveShardsAway
-        expr: max(promhive_cluster_shards_away{job="promhive"}) > 0
+        expr: |
+          max(
+            promhive_cluster_shards_away{job="promhive"}
+            and time() - timestamp(promhive_cluster_shards_away{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -131,7 +143,11 @@ groups:
           summary: An internal check of the hive has failed. The node keeps running.
           description: 'Search the log of {{ $labels.namespace }}/{{ $labels.pod }} for BUG, and please report it.'
       - alert: PromhiveNodeSlow
-        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) > 0
+        expr: |
+          max by (member, part) (
+            promhive_cluster_slow_node{job="promhive"}
+            and time() - timestamp(promhive_cluster_slow_node{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -144,21 +160,33 @@ groups:
           summary: A NATS server was much slower than the others.
           description: 'Check the disk and the network of {{ $labels.server }}. The alert ends when it has not delayed writes for ten minutes.'
       - alert: PromhiveNatsServerDegraded
-        expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"}) > 0
+        expr: |
+          max by (server) (
+            promhive_cluster_nats_server{job="promhive", state!="current"}
+            and time() - timestamp(promhive_cluster_nats_server{job="promhive", state!="current"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A NATS server is missing or behind, so the next failure may stop NATS.
           description: 'Check the disk and the log of {{ $labels.server }}. If its disk was full, restart it.'
       - alert: PromhiveNodeCannotScrape
-        expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}) > 0
+        expr: |
+          max by (member) (
+            promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}
+            and time() - timestamp(promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}) < 3 * 30s
+          ) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A node cannot reach its targets, so other nodes scrape them.
           description: 'Check the routes, firewall, DNS and credential files of {{ $labels.member }}.'
       - alert: PromhiveNodeIdle
-        expr: max by (member) (promhive_cluster_idle_node{job="promhive"})
+        expr: |
+          max by (member) (
+            promhive_cluster_idle_node{job="promhive"}
+            and time() - timestamp(promhive_cluster_idle_node{job="promhive"}) < 3 * 30s
+          )
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -181,7 +209,11 @@ groups:
           summary: The nodes have different flags or files, or discover different targets.
           description: '"promhive cluster status" names the {{ $labels.kind }} and the nodes.'
       - alert: PromhiveNodeCannotNotify
-        expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"}) > 0
+        expr: |
+          max by (member, address) (
+            promhive_cluster_missing_receiver{job="promhive"}
+            and time() - timestamp(promhive_cluster_missing_receiver{job="promhive"}) < 3 * 30s
+          ) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -206,7 +238,9 @@ groups:
           summary: NATS is down, full or too slow, so samples wait on the disk of a node.
           description: '{{ $labels.namespace }}/{{ $labels.pod }} has spooled {{ $value }} records. Its log says why.'
       - alert: PromhiveCutOff
-        expr: promhive_cluster_cut_off{job="promhive"} == 1
+        expr: |
+          promhive_cluster_cut_off{job="promhive"} == 1
+          and time() - timestamp(promhive_cluster_cut_off{job="promhive"}) < 3 * 30s
         for: 5m
         labels: { severity: warning }
         annotations:

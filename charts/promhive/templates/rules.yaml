@@ -1,6 +1,8 @@
 {{- include "promhive.values" . -}}
 {{- if .Values.defaultRules.create }}
 {{- $values := .Values.defaultRules }}
+{{- $ofJob := ternary .Values.serviceMonitor.interval (.Values.scrapeConfigs.promhive).scrape_interval .Values.serviceMonitor.enabled }}
+{{- $ownInterval := coalesce $ofJob (.Values.extraConfig.global).scrape_interval (.Values.server.global).scrape_interval "1m" }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -10,7 +12,7 @@ metadata:
 data:
   {{- range $file, $text := .Files.Glob "rules/*.yaml" }}
   {{- $groups := list }}
-  {{- range $group := (fromYaml (toString $text)).groups }}
+  {{- range $group := (toString $text | replace "< 3 * 30s" (print "< 3 * " $ownInterval) | fromYaml).groups }}
   {{- $rules := list }}
   {{- range $rule := $group.rules }}
   {{- if not (index $values.disabled (default $rule.record $rule.alert)) }}
