@@ -234,6 +234,16 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
     expect(template('--set', 'defaultRules.create=false').some(({ metadata }) => metadata.name === 'promhive-rules')).toBe(false)
   }) // prettier-ignore
 
+  it.each([
+    ['server.global.scrape_interval=2m'],
+    ['extraConfig.global.scrape_interval=2m'],
+    ['scrapeConfigs.promhive.scrape_interval=2m'],
+    ['serviceMonitor.enabled=true,serviceMonitor.interval=2m'],
+  ])('lets the alerts on a hive accept samples for three scrapes with %s', (values) => {
+    const text = find(template('--set', values), 'ConfigMap', 'promhive-rules').data!['default_promhive.yml']!
+    expect(new Set(text.match(/< 3 \* \w+/g))).toEqual(new Set(['< 3 * 2m']))
+  })
+
   it('gives BlindSpot the additional labels of the default alerts, before relabeling of the user', () => {
     const own = 'extraConfig.alerting.alert_relabel_configs[0]'
     const values = `defaultRules.additionalRuleLabels.team=$infra,${own}.source_labels={team},${own}.target_label=owner`
