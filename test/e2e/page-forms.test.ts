@@ -10,7 +10,7 @@ import { ServerHome } from '../support/server.ts'
 const missing = missingPrograms('chromium')
 const rules = [
   { alert: 'DiskFull', expr: 'vector(1)' },
-  { alert: 'LoadHigh', expr: 'vector(1)' },
+  { alert: 'LoadHigh', expr: `vector(1)${' or absent(vector(1))'.repeat(30)} or vector(42)` },
   ...['db1', 'db2'].map((instance) => ({ alert: 'Slow', expr: 'vector(1)', for: '1h', labels: { instance } })),
 ]
 
@@ -120,6 +120,17 @@ describe.skipIf(missing)(`forms and navigation ${missing}`, { timeout: 90_000 },
       await pageLink('Query').waitFor()
     })
 
+    it('shows a page that was chosen during an outage when the server is back', async () => {
+      await open('flags')
+      await page.getByRole('heading', { name: 'Flags' }).waitFor()
+      await page.context().setOffline(true)
+      await page.getByText('The server cannot be reached').waitFor()
+      await pageLink('Incidents').click()
+      await page.getByText('This page cannot be loaded').waitFor()
+      await page.context().setOffline(false)
+      await page.getByRole('heading', { name: 'Incidents', exact: true }).waitFor()
+    })
+
     it('finds every page by its title and by its address', async () => {
       await open('flags')
       await button('Go to').click()
@@ -128,6 +139,18 @@ describe.skipIf(missing)(`forms and navigation ${missing}`, { timeout: 90_000 },
           await page.getByRole('combobox', { name: 'Page, query' }).fill(typed)
           await page.getByRole('option', { name: `${title} Page`, exact: true }).waitFor()
         }
+    })
+
+    it.each([
+      ['receivers', 'Receivers'],
+      ['routing', 'Routing'],
+      ['notification history', 'History'],
+      ['storage series', 'Series'],
+    ])('finds the tab of a page: %s', async (typed, name) => {
+      await open('flags')
+      await button('Go to').waitFor()
+      await goToByPalette(typed)
+      await page.getByRole('tab', { name, selected: true }).waitFor()
     })
 
     it.each(['Tab', 'Enter', 'ArrowDown'])('leads from the search of the manual to its results by %s', async (key) => {
@@ -164,6 +187,15 @@ describe.skipIf(missing)(`forms and navigation ${missing}`, { timeout: 90_000 },
       await goToByPalette('flags')
       await button('Leave').click()
       await eventually(shownPage).toBe('flags')
+    })
+
+    it('stay on the screen if a dialog cannot be loaded', async () => {
+      await open('draft')
+      await editors.draft()
+      await page.route('**/assets/**', (route) => route.abort())
+      await press('Control+k')
+      await page.getByText('This dialog cannot be loaded').waitFor()
+      expect(await field('Name').inputValue()).toBe('Unsaved')
     })
 
     it('are not left by the back button or a reload without a question', async () => {
@@ -369,6 +401,15 @@ describe.skipIf(missing)(`forms and navigation ${missing}`, { timeout: 90_000 },
       await button('Backtest').click()
       await button('Save rule').click()
     }
+
+    it('shows the end of a long expression only on request', async () => {
+      await open('rules?search=LoadHigh')
+      const more = row('LoadHigh').getByRole('button', { name: /^\d+ more$/ })
+      await more.waitFor()
+      expect(await row('LoadHigh').innerText()).not.toContain('vector(42)')
+      await more.click()
+      await eventually(() => row('LoadHigh').innerText()).toContain('vector(42)')
+    })
 
     it('reads a threshold and a duration as they are typed', async () => {
       const parameter = (name) => new URL(page.url()).searchParams.get(name)

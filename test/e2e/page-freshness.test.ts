@@ -1,10 +1,11 @@
 // Query, Explore, Status, Configuration and Storage say to which time, text and user their data belongs, and follow the
 // server. In a real browser; SCREENSHOTS=‹directory› saves pictures.
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { basic, bearer, password, startGuarded } from '../support/access/guarded.ts'
 import { eventually, screenshot, startBrowser } from '../support/browser.ts'
-import { missingPrograms } from '../support/processes.ts'
+import { freePort, missingPrograms } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
+import { ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
 const minuteMs = 60_000
@@ -121,6 +122,32 @@ describe.skipIf(missing !== '')(`the data on pages ${missing}`, { timeout: 60_00
     guarded.nodes[0].write('prometheus.yml', 'global: { scrape_interval: 17s }')
     expect((await fetch(`${url}/-/reload`, { method: 'POST', headers: admin })).status).toBe(200)
     await eventually(text).toContain('scrape_interval: 17s')
+  })
+
+  it('follows the flags of a server that restarts while pages are open', async () => {
+    const home = new ServerHome({
+      config: '{}',
+      flags: ['--storage.workers=1'],
+      listen: `127.0.0.1:${await freePort()}`,
+    })
+    let server = await home.start()
+    const context = await browser.newContext()
+    onTestFinished(async () => {
+      await Promise.all([context.close(), server.stop('SIGKILL')])
+      home.remove()
+    })
+    await context.clock.install()
+    const [rules, flags] = [await context.newPage(), await context.newPage()]
+    await rules.goto(`${server.url}/rules`)
+    await flags.goto(`${server.url}/flags?search=enable-config-api`)
+    await rules.getByText('Saving rules is off').waitFor()
+    await flags.getByRole('cell', { name: 'false' }).waitFor()
+
+    await server.stop('SIGKILL')
+    server = await home.start('--web.enable-config-api')
+    await context.clock.fastForward(30_000)
+    await rules.getByRole('link', { name: 'New group' }).waitFor()
+    await flags.getByRole('cell', { name: 'true' }).waitFor()
   })
 
   it('lists the largest metrics of a server without blocks, and drops one that is deleted', async () => {

@@ -45,6 +45,8 @@ function samplesOf(nowMs) {
     ]),
     ...of('backup', 'db-1:81', [['up', {}, (minutes) => Number(minutes < -10)]]),
     ...of('sites', 'shop.example.org', [
+      // It counts as a site, and not also as a target
+      ['up', {}, 1],
       ['probe_success', {}, 1],
       ['probe_duration_seconds', {}, (minutes) => (minutes < -30 ? 2 : 0.125)],
     ]),
@@ -156,7 +158,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await region('Summary').getByRole('link', { name: 'Targets down 1' }).click()
     await page.getByRole('row', { name: 'db-1:81' }).waitFor()
     await page.goto(`${server.url}/targets`)
-    await page.getByText('The overview counts 3 targets. This page leaves out 3').waitFor()
+    await page.getByText('The server has samples of 4 targets. This page leaves out 4').waitFor()
   })
 
   it('moves the focus to the next page, and returns to the scroll position of the link', async () => {

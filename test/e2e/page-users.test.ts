@@ -70,6 +70,18 @@ describe.skipIf(missing !== '')(`pages of alerts with several users ${missing}`,
     expect(await page.innerText('body')).not.toMatch(/responded|cannot be reached/)
   })
 
+  it('say that another user has signed in since they were loaded', async () => {
+    const page = await open('viewer', 'alerts')
+    await page.getByText('Watched').waitFor()
+    await page.waitForLoadState('networkidle')
+    expect(await page.getByRole('button', { name: 'Reload' }).count()).toBe(0)
+    await page.setExtraHTTPHeaders(bearer('shop'))
+    await page.clock.fastForward(15_000)
+    await page.getByText('You are now signed in as shop.').waitFor()
+    await page.getByRole('button', { name: 'Reload' }).click()
+    await page.getByRole('button', { name: 'Acknowledge' }).first().waitFor()
+  })
+
   it('show an acknowledgement of another user before the next poll of silences', async () => {
     const page = await open('shop', 'alerts?search=Watched')
     await page.getByRole('button', { name: 'Acknowledge' }).waitFor()

@@ -466,17 +466,10 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     Object.assign(nodes[2], { replaceInSeconds: 510 })
     const shards = [['a', 'b'], ['b', 'c'], ['c']].map((ready) => ({ ready, copying: [] }))
     await respond('v1/status/flags', { 'cluster.nats': 'nats://127.0.0.1' })
-    await respond('v1/cluster', {
-      hive: 'h',
-      node: 'a',
-      copies: 2,
-      natsFull: null,
-      settled: true,
-      shardsWanted: 3,
-      nodes,
-      shards,
-    })
-    await respond('promhive/copies', [{ node: 1, shard: 1, behind: 700 }])
+    const status = { hive: 'h', node: 'a', copies: 2, natsFull: null, settled: true, shardsWanted: 3, nodes, shards }
+    const reports = [{ node: 1, shard: 1, behind: 700 }]
+    await respond('v1/cluster', status)
+    await respond('promhive/copies', reports)
     await other.goto(`${server.url}/cluster`)
     await other.getByText('700 behind').waitFor()
     expect(await other.getByRole('alert').innerText()).toMatch(
@@ -497,6 +490,18 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       /No response from c\. Monitoring continues[^]*Available shards\s+3\s*of 3[^]*Disk\s+18 GB left/,
     )
     await screenshot(other, 'hive-node-down')
+
+    // A dead node copies nothing, and a replica that is being copied is not in sync
+    Object.assign(nodes[2], { copying: 1, disk: { usedBytes: 0, capacityBytes: 7e9, hasRoom: true } })
+    shards[0].copying.push('c')
+    shards[1].copying.push('a')
+    reports.push({ node: 0, shard: 1, behind: 0 })
+    await other.getByRole('row', { name: '0 c the node is down' }).waitFor()
+    expect(await other.innerText('main')).not.toMatch(/7 GB left|copying 1 more|Lag\s+in sync/)
+
+    Object.assign(status, { cutOff: true })
+    await other.getByText('This node has no contact with NATS').waitFor()
+    expect(await other.innerText('main')).not.toContain('Monitoring continues')
     await other.close()
   })
 

@@ -7,6 +7,7 @@ import { followOldLink, go, guardHistory, isTrial, serves, useAddress } from './
 import { caller, isTenant, may } from './server/caller.ts'
 import { useClockOffset } from './server/clock.ts'
 import {
+  afterRestartMs,
   editsRoutes,
   hasAlertmanager,
   hasHistory,
@@ -22,14 +23,15 @@ import { Navigation } from './shell/navigation.tsx'
 import { Notices } from './shell/notices.tsx'
 import { applyTheme } from './browser/theme.ts'
 import { durationText } from './text.ts'
-import { Button } from './design/button.tsx'
 import { ownAlertmanager } from './server/where-alertmanagers-are.ts'
 import { useApiState, useLoadState } from './server/load.ts'
+import { useOutage } from './server/outage.ts'
 import { LoadBoundary } from './parts/load-boundary.tsx'
 import { Notice } from './design/notice.tsx'
 import { followLink, restoreScrolling } from './navigation/links.ts'
 import { onQuestion } from './navigation/unsaved.ts'
 import { openDialog, OpenDialogs } from './design/open-dialogs.tsx'
+import { ReloadButton } from './parts/reload-button.tsx'
 import { Sure } from './parts/sure.tsx'
 import styles from './main.module.css'
 
@@ -57,12 +59,16 @@ function App() {
   const name = page in pages ? page : 'status'
   /** The page whose code was loaded last. It lags behind `name` while the next one loads. */
   const [loadedPage, setLoadedPage] = useState<Readonly<{ name: string; Body: ComponentType }> | null>(null)
-  const [problem, setProblem] = useState('')
-  const reportLoadFailure = (): void => setProblem('This page cannot be loaded: the server may have been updated.')
+  // Whether the code of the page, or of the dialog that was opened last, could not be loaded
+  const [lacksPage, setLacksPage] = useState(false)
+  const [lacksDialog, setLacksDialog] = useState(false)
+  // The page is loaded again when the server is back
+  const isUnreachable = useOutage() !== ''
 
   useEffect(() => {
     document.title = `${pages[name]!.title} – ${serverTitle}`
-    setProblem('')
+    setLacksPage(false)
+    setLacksDialog(false)
     // The user may go to another page before this one has been loaded
     let hasLeft = false
     loadPage(name).then(
@@ -70,21 +76,24 @@ function App() {
         if (!hasLeft) setLoadedPage({ name, Body })
       },
       () => {
-        if (!hasLeft) reportLoadFailure()
+        if (!hasLeft) setLacksPage(true)
       },
     )
 
     return () => {
       hasLeft = true
     }
-  }, [name])
+  }, [name, isUnreachable])
 
   // The server's command-line flags. Null while they load, and on a standalone Alertmanager
-  const loadedFlags = useApiState<Flags>('api/v1/status/flags', { isEnabled: serves === 'prometheus' })
+  const loadedFlags = useApiState<Flags>('api/v1/status/flags', {
+    everyMs: afterRestartMs,
+    isEnabled: serves === 'prometheus',
+  })
   const flags = loadedFlags.answer?.data ?? null
   // `caller` is the signed-in user. Without one, the account menu is not loaded
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))
-  const Account = account.answer?.Account ?? null
+  const { Account = null, ChangedCaller = null } = account.answer ?? {}
 
   // After a drag in a graph, offers a link to /changes. That page itself needs none: it shows the new range at once
   const dragged = useDraggedRange(name)
@@ -117,15 +126,7 @@ function App() {
   const needsOtherLogin = pages[name]!.needs === 'alertmanager' && hasFeature.alertmanager && !showsAlertmanager(flags)
 
   const renderContent = () => {
-    if (problem !== '')
-      return (
-        <Notice kind="bad">
-          {problem}{' '}
-          <Button kind="link" onClick={() => location.reload()}>
-            Reload
-          </Button>
-        </Notice>
-      )
+    if (lacksPage) return <MissingCode of="page" />
     if (needsOtherLogin)
       return (
         <Notice kind="info">
@@ -135,7 +136,7 @@ function App() {
       )
     if (loadedPage?.name !== name) return <p class="hint late">Loading …</p>
     return (
-      <LoadBoundary key={name} of={[loadedFlags, account]}>
+      <LoadBoundary key={name} of={flags === null ? [loadedFlags, account] : [account]}>
         <loadedPage.Body />
       </LoadBoundary>
     )
@@ -156,20 +157,29 @@ function App() {
       <div class={styles.page}>
         <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
         <WrongClock />
+        {ChangedCaller !== null && <ChangedCaller />}
         {isTrial && (
           <Notice kind="info" manual="migration#run-a-trial">
             This is a <a href="trial">trial</a>. It notifies nobody, and keeps nothing when it ends.
           </Notice>
         )}
         <main id="content" tabIndex={-1}>
+          {lacksDialog && <MissingCode of="dialog" />}
           {renderContent()}
-          <OpenDialogs page={name} onLoadFailure={reportLoadFailure} />
+          <OpenDialogs page={name} reportLoaded={(isLoaded) => setLacksDialog(!isLoaded)} />
         </main>
         {isOffered && offer !== null && <offer.ChangesOffer range={dragged} />}
       </div>
     </FlagsContext.Provider>
   )
 }
+
+/** Some browsers remember that an import has failed, and then only a reload helps. */
+const MissingCode = ({ of: what }: Readonly<{ of: 'page' | 'dialog' }>) => (
+  <Notice kind="bad">
+    This {what} cannot be loaded: the server was unreachable, or has been updated. <ReloadButton />
+  </Notice>
+)
 
 function WrongClock() {
   const offsetMs = useClockOffset()

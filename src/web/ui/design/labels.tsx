@@ -1,5 +1,5 @@
 // Shows labels as chips, and shortens other text from users or targets, which may be of any length.
-import { Fragment } from 'preact'
+import { Fragment, type ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { countText, type LabelSet } from '../text.ts'
 import { Button } from './button.tsx'
@@ -17,18 +17,21 @@ export const MetricName = ({ name }: { name: string }) =>
     </Fragment>
   ))
 
+type LongProps = Readonly<{ text: string; most?: number; show?: (part: string) => ComponentChildren }>
+
 /**
  * Shows a text of any length. A long one is truncated, with a button that shows the rest.
  * @param most the number of characters that a truncated text keeps.
+ * @param show renders the visible part, for example with highlighting.
  */
-export function Long({ text, most = 300 }: { text: string; most?: number }) {
+export function Long({ text, most = 300, show = withWholeFlags }: LongProps) {
   const [isOpen, setOpen] = useState(false)
   // A text that is only a little too long is shown whole, because its end takes no more room than the button
   const isWorthTruncating = text.length >= most * 1.5
-  if (isOpen || !isWorthTruncating) return <>{withWholeFlags(text)}</>
+  if (isOpen || !isWorthTruncating) return <>{show(text)}</>
   return (
     <>
-      {withWholeFlags(text.slice(0, most))}
+      {show(text.slice(0, most))}
       {' … '}
       <Button kind="link" onClick={() => setOpen(true)}>
         {countText(text.length - most)} more

@@ -14,10 +14,11 @@ let open: ((opening: Opening) => void) | null = null
  */
 export const openDialog = (name: string, load: Opening['load']): void => open?.({ name, load })
 
-type Props = Readonly<{ page: string; onLoadFailure: () => void }>
+/** `reportLoaded` learns whether the code of each dialog has arrived. */
+type Props = Readonly<{ page: string; reportLoaded: (isLoaded: boolean) => void }>
 
 /** Renders what `openDialog` opens. The application has one of these. */
-export function OpenDialogs({ page, onLoadFailure }: Props) {
+export function OpenDialogs({ page, reportLoaded }: Props) {
   const [dialogs, setDialogs] = useState<readonly Readonly<{ name: string; render: Render }>[]>([])
   const close = (name: string): void => setDialogs((all) => all.filter((dialog) => dialog.name !== name))
 
@@ -25,9 +26,14 @@ export function OpenDialogs({ page, onLoadFailure }: Props) {
     let hasLeft = false
     setDialogs([])
     open = ({ name, load }) =>
-      void Promise.resolve(load()).then((render) => {
-        if (!hasLeft) setDialogs((all) => [...all.filter((dialog) => dialog.name !== name), { name, render }])
-      }, onLoadFailure)
+      void Promise.resolve(load()).then(
+        (render) => {
+          if (hasLeft) return
+          reportLoaded(true)
+          setDialogs((all) => [...all.filter((dialog) => dialog.name !== name), { name, render }])
+        },
+        () => reportLoaded(false),
+      )
     return () => {
       hasLeft = true
     }

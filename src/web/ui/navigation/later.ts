@@ -11,7 +11,7 @@ export function useLaterIf<T>(isWanted: boolean, load: () => Promise<T>): T | nu
   wasWanted.current ||= isWanted
   const fail = () =>
     Promise.reject(
-      new Error('A part of this page cannot be loaded: the server may have been updated. Reload the page.'),
+      new Error('A part of this page cannot be loaded: the server was unreachable, or has been updated. Reload it.'),
     )
   // With the key null, nothing is loaded. Any constant key loads the code once
   const key = wasWanted.current ? 'code' : null

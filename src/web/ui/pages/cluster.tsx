@@ -1,8 +1,8 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are
 // behind the log.
 //
-// The API calls the replication factor `copies`, and a partitioned node `cutOff`. A shard is `unavailable` if it has
-// no live in-sync replica, and `short` if it has too few.
+// The API calls the replication factor `copies`, and a node without contact to NATS `cutOff`. A shard is `unavailable`
+// if it has no live in-sync replica, and `short` if it has too few.
 import { Hexagon } from 'lucide'
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { currentNodes } from '../../../../protocols/http/node-states.ts'
@@ -23,7 +23,7 @@ import { ShareBar } from '../parts/share-bar.tsx'
 import { isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { capitalized, sentence } from '../text.ts'
-import { isDown, lagText, shardHealth } from './cluster/hive-health.ts'
+import { isDown, lagText, servingReplicas, shardHealth } from './cluster/hive-health.ts'
 import { Moves, Nodes, Shards } from './cluster/hive-parts.tsx'
 
 export default function ClusterPage() {
@@ -60,7 +60,7 @@ export default function ClusterPage() {
 
   const isWorkTakenOver =
     downMembers.every(({ workPercent }) => workPercent === 0) && members.some(({ workPercent }) => workPercent > 0)
-  const continuesMonitoring = downMembers.length > 0 && unavailableCount === 0 && isWorkTakenOver
+  const continuesMonitoring = !status.cutOff && downMembers.length > 0 && unavailableCount === 0 && isWorkTakenOver
 
   // `machineLoss` says whether the hive would survive the loss of one machine
   const { natsServers = [], machineLoss, secretChange } = status
@@ -69,7 +69,6 @@ export default function ClusterPage() {
   const hasHandedOverWork = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')
   const isDegraded =
     downMembers.length > 0 || healthyCount < shards.length || troubledNatsCount > 0 || hasHandedOverWork
-  const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))
 
   return (
     <>
@@ -85,7 +84,7 @@ export default function ClusterPage() {
       )}
       {status.cutOff && (
         <Notice kind="bad" manual={manualTopics.natsDown}>
-          This node is partitioned from the others: its data may be outdated.
+          This node has no contact with NATS, so this is the last known state.
         </Notice>
       )}
       {(hasOutage || underReplicatedCount > 0) && (
@@ -157,7 +156,7 @@ export default function ClusterPage() {
           </KeyFigure>
         )}
         <KeyFigure name="Replication factor" value={status.copies} />
-        <KeyFigure name="Largest lag" value={lagText(liveReplicas)} />
+        <KeyFigure name="Largest lag" value={lagText(servingReplicas(status, replicas))} />
         {status.shardsWanted > shards.length && (
           <KeyFigure name="Splitting shards" value={shards.length} suffix={`of ${status.shardsWanted}`}>
             <ShareBar shares={[['plain', shards.length]]} total={status.shardsWanted} />

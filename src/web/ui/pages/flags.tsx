@@ -6,6 +6,7 @@ import { MetricName } from '../design/labels.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { Table } from '../design/table.tsx'
 import { useParameter } from '../navigation/address.ts'
+import { afterRestartMs } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { matches } from '../text.ts'
 import styles from './status/flags.module.css'
@@ -14,9 +15,9 @@ type Values = Readonly<Record<string, string>>
 type Flag = readonly [name: string, value: string]
 
 export default function FlagsPage() {
-  const { answer } = useApi<Values>('api/v1/status/flags')
+  const { answer } = useApi<Values>('api/v1/status/flags', { everyMs: afterRestartMs })
   const [search, setSearch] = useParameter('search')
-  const defaults = useApi<Values>('api/promhive/flag_defaults').answer?.data
+  const defaults = useApi<Values>('api/promhive/flag_defaults', { everyMs: afterRestartMs }).answer?.data
   const rows = Object.entries(answer?.data ?? {}).filter(([name, value]) => matches(search, `--${name} ${value}`))
   const isChanged = ([name, value]: Flag): boolean => defaults !== undefined && defaults[name] !== value
   return (

@@ -21,6 +21,7 @@ import { Chips, Filter, Segments } from '../design/choices.tsx'
 import { Empty } from '../design/empty.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { go, serves, useAddress, useParameter } from '../navigation/address.ts'
+import { viewsOfPages } from '../navigation/views.ts'
 import { DeadReceivers, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { may } from '../server/caller.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
@@ -32,13 +33,6 @@ import { History } from './notifications/notification-history.tsx'
 import { RoutingTest } from './notifications/notification-routes.tsx'
 import { Receivers } from './notifications/receivers.tsx'
 import { RoutingTree } from './notifications/routing-tree.tsx'
-
-const views = [
-  ['now', 'Alert groups'],
-  ['history', 'History'],
-  ['receivers', 'Receivers'],
-  ['route', 'Routing'],
-] as const
 
 const groupsShownAtFirst = 50
 const groupsAddedPerClick = 500
@@ -72,7 +66,7 @@ export default function NotificationsPage() {
   return (
     <>
       <PageHeader title="Notifications">
-        <Segments label="Show" value={view} choose={setView} options={views} isTabs />
+        <Segments label="Show" value={view} choose={setView} options={viewsOfPages.notifications} isTabs />
       </PageHeader>
       {renderView()}
     </>

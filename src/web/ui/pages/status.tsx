@@ -17,7 +17,7 @@ import { MemoryBudget } from '../parts/limits.tsx'
 import { useOrder } from '../parts/order-button.tsx'
 import { may } from '../server/caller.ts'
 import { nowMs } from '../server/clock.ts'
-import { useFlags } from '../server/flags.ts'
+import { afterRestartMs, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, clockText, durationText, roughly, timeText } from '../text.ts'
 import { linkToQuery } from './query/query-range.ts'
@@ -30,7 +30,7 @@ export default function StatusPage() {
     parameters: { time_zone_data: '1' },
     everyMs: 15_000,
   }).answer?.data
-  const build = useApi<BuildInfoData>('api/v1/status/buildinfo').answer?.data
+  const build = useApi<BuildInfoData>('api/v1/status/buildinfo', { everyMs: afterRestartMs }).answer?.data
   const flags = useFlags()
   // An agent only forwards samples, so it has no retention and runs no queries
   const hasSamples = flags !== null && flags['agent'] !== 'true'

@@ -69,7 +69,7 @@ export default function TargetsPage() {
   const addedNames = new Set(listsAdded ? added.answer?.data.targets.map(({ instance }) => instance) : [])
   const otherSites = listedSites.filter(({ name, distinction }) => !addedNames.has(name) || distinction !== '')
 
-  // `count(up)`, as on the overview page, includes targets that agents scrape. This server has only their series
+  // `count(up)` includes targets that agents scrape. This server has only their series
   const needsTotal = canQuery && !isFiltered
   const total = useApi<SeriesData>('api/v1/query', {
     parameters: { query: 'count(up)' },
@@ -122,7 +122,7 @@ export default function TargetsPage() {
       )}
       {scrapedElsewhere > 0 && (
         <p class="hint">
-          The overview counts{' '}
+          The server has samples of{' '}
           <a href={queryLink('up', 'table')}>{counted(sizeOf(counts) + scrapedElsewhere, 'target')}</a>. This page
           leaves out {countText(scrapedElsewhere)} that {scrapedElsewhere === 1 ? 'is' : 'are'} not scraped here, such
           as those of agents.

@@ -6,6 +6,7 @@ import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardi
 import type { LimitsResponse } from '../../../../protocols/http/limit-responses.ts'
 import type { TsdbStatusData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useAddress, useParameter } from '../navigation/address.ts'
+import { viewsOfPages } from '../navigation/views.ts'
 import { useApi } from '../server/load.ts'
 import { Segments } from '../design/choices.tsx'
 import { classes } from '../design/classes.ts'
@@ -23,11 +24,6 @@ import { ShareBar } from '../parts/share-bar.tsx'
 import { isTenant } from '../server/caller.ts'
 import styles from './storage/cardinality.module.css'
 import { bytesText } from '../parts/bytes-text.ts'
-
-const views = [
-  ['disk', 'Disk'],
-  ['series', 'Series'],
-] as const
 
 /** The choices for how recently a series must have been created to count as new. */
 const windows = [
@@ -70,7 +66,7 @@ export default function TsdbPage() {
   return (
     <>
       <PageHeader title="Storage">
-        <Segments label="Show" value={view} choose={setView} options={views} isTabs />
+        <Segments label="Show" value={view} choose={setView} options={viewsOfPages['tsdb-status']} isTabs />
       </PageHeader>
       {view === 'series' ? <AllSeries scope={scope} /> : <DiskUsage />}
     </>

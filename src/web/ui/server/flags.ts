@@ -1,9 +1,12 @@
-// Flags of the server, which show which parts it has. They are requested once.
+// Flags of the server, which show which parts it has.
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import { caller, may } from './caller.ts'
 
 export type Flags = Readonly<Record<string, string>>
+
+/** How often pages ask for what only a restart changes. A restart may be too short for a page to notice it. */
+export const afterRestartMs = 30_000
 
 export const FlagsContext = createContext<Flags | null>(null)
 

@@ -1,11 +1,15 @@
-// The part of the navigation that shows who is signed in.
+// The part of the navigation that shows who is signed in, and the notice that this has changed.
 import { useState } from 'preact/hooks'
+import type { CallerData } from '../../../../protocols/http/caller.ts'
 import { sendChange } from '../server/changes.ts'
 import { caller } from '../server/caller.ts'
+import { useApiState } from '../server/load.ts'
 import { discardDrafts } from '../browser/drafts.ts'
 import { useAddress } from '../navigation/address.ts'
 import { leaveFor } from '../navigation/unsaved.ts'
 import { Button, LinkButton } from '../design/button.tsx'
+import { Notice } from '../design/notice.tsx'
+import { ReloadButton } from '../parts/reload-button.tsx'
 import { CircleUser, LogIn, LogOut } from 'lucide'
 import styles from './account.module.css'
 
@@ -48,6 +52,23 @@ export function Account() {
         </Button>
       )}
     </>
+  )
+}
+
+const accessOf = ({ rights, tenants }: CallerData): string => JSON.stringify([rights, tenants])
+
+/** Pages offer what the user was allowed when they were loaded. Another tab may since have signed in as another user. */
+export function ChangedCaller() {
+  const current = useApiState<CallerData>('api/promhive/caller', { everyMs: 15_000 }).answer?.data
+  if (caller === null || current === undefined) return null
+  const isSameUser = current.name === caller.name
+  if (isSameUser && accessOf(current) === accessOf(caller)) return null
+
+  const userText = current.name === '' ? 'You have signed out.' : `You are now signed in as ${current.name}.`
+  return (
+    <Notice>
+      {isSameUser ? 'Your rights have changed.' : userText} <ReloadButton />
+    </Notice>
   )
 }
 

@@ -5,6 +5,7 @@ import type { DashboardList } from '../../../../protocols/http/dashboards/dashbo
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../navigation/address.ts'
 import { leaveFor } from '../navigation/unsaved.ts'
+import { viewsOfPages } from '../navigation/views.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApiState } from '../server/load.ts'
 import { matchersText } from '../alerts/matchers.ts'
@@ -65,6 +66,7 @@ export function Palette({ pages, close }: { pages: readonly Link[]; close: () =>
       ...pages
         .toSorted(([, a], [, b]) => Number(a.of !== undefined) - Number(b.of !== undefined))
         .map(([link, { title }]) => ({ kind: 'Page', text: title, link, keywords: link })),
+      ...pages.flatMap(viewsOf),
       ...(isPrometheus ? namedQueries() : []).map(({ name, exprs }) => ({
         kind: 'Saved',
         text: name,
@@ -157,6 +159,11 @@ export function Palette({ pages, close }: { pages: readonly Link[]; close: () =>
       <LoadBoundary of={[...Object.values(sources), manual]} />
     </Dialog>
   )
+}
+
+function viewsOf([page, { title }]: Link): Command[] {
+  const [, views = []] = Object.entries(viewsOfPages).find(([name]) => name === page) ?? []
+  return views.map(([view, name]) => ({ kind: 'Page', text: `${title}: ${name}`, link: `${page}?view=${view}` }))
 }
 
 const alertName = ({ alertname = '', ...labels }: Readonly<Record<string, string>>): string =>

@@ -35,8 +35,7 @@ export function endText(end: string): string {
  * without a time includes the whole day.
  */
 export function readEnd(text: string, edge: RangeEdge): string | null {
-  // Pads an hour of one digit: `9:30` becomes `09:30`
-  const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
+  const typed = text.trim()
   if (typed.startsWith('now')) return timeOf(typed, anyNowMs, edge) === null ? readTimeAgo(typed) : typed
 
   const isOnlyDay = /^\d{4}-\d\d-\d\d$/.test(typed)

@@ -15,7 +15,11 @@ const offsetAt = (ms: number): number => asUtc(timeText(ms)) - ms
 
 /** Reads a time in the form in which it is shown, or `03:02` for a time of today; null if it is invalid. */
 export function readTime(text: string): number | null {
-  const trimmed = text.trim().replace('T', ' ')
+  // Pads an hour of one digit: `9:30` becomes `09:30`
+  const trimmed = text
+    .trim()
+    .replace('T', ' ')
+    .replace(/(?<=^| )\d:/, '0$&')
   const isOnlyClock = /^\d\d:/.test(trimmed)
   const full = isOnlyClock ? `${dayPart(timeText(nowMs()))} ${trimmed}` : trimmed
   const match = /^\d{4}-\d\d-(\d\d)(?: \d\d:\d\d(?::\d\d)?)?$/.exec(full)

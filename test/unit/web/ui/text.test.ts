@@ -35,6 +35,7 @@ it('reads the times it writes', () => {
   expect(readTime(timeText(summer))).toBe(summer)
   expect(readTime(timeText(summer).slice(0, 16))).toBe(summer - 56_000)
   expect(readTime('12:30')).not.toBeNull()
+  for (const day of ['', '2026-07-01 ']) expect(timeText(readTime(`${day}9:30`))).toContain(`${day}09:30`)
   for (const text of ['', 'soon', '2026-02-30', '2026-04-31 10:00', '2026-13-01 00:00', '25 h'])
     expect(readTime(text)).toBeNull()
 })

@@ -17,6 +17,12 @@ const behindMin = 50
 
 export const isDown = (node: ClusterNodeStatus): boolean => !hasLeft(node) && !node.alive
 
+/** The replicas that answer queries. One that is being copied may have applied the whole log, and still lack files. */
+export const servingReplicas = ({ nodes, shards }: ClusterStatus, reports: readonly ReplicaStatus[]): ReplicaStatus[] =>
+  reports.filter(({ node, shard }) =>
+    nodes.some(({ number, name, alive }) => number === node && alive && shards[shard]?.ready.includes(name)),
+  )
+
 /** How far the slowest of these replicas is behind the log. */
 export function lagText(replicas: readonly ReplicaStatus[]): string {
   if (replicas.length === 0) return '–'

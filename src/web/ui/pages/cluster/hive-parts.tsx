@@ -15,7 +15,7 @@ import { Table } from '../../design/table.tsx'
 import { useChoices } from '../../navigation/address.ts'
 import { ShareBar } from '../../parts/share-bar.tsx'
 import { countText, roughly } from '../../text.ts'
-import { isDown, lagText, type ShardHealth } from './hive-health.ts'
+import { isDown, lagText, servingReplicas, type ShardHealth } from './hive-health.ts'
 import styles from './hive.module.css'
 import { bytesText } from '../../parts/bytes-text.ts'
 
@@ -60,10 +60,10 @@ export const Nodes = ({ status, replicas }: Props) => (
                 <dt>Shards</dt>
                 <dd>
                   {shards}
-                  {copying > 0 && `, copying ${copying} more`}
+                  {copying > 0 && `, ${node.alive ? 'copying' : 'to copy'} ${copying} more`}
                 </dd>
                 <dt>Lag</dt>
-                <dd>{lagText(node.alive ? replicas.filter((replica) => replica.node === number) : [])}</dd>
+                <dd>{lagText(servingReplicas(status, replicas).filter((replica) => replica.node === number))}</dd>
                 <dt title="Share of the targets and rule groups">Work</dt>
                 <dd>
                   {node.alive ? (
@@ -74,7 +74,7 @@ export const Nodes = ({ status, replicas }: Props) => (
                     '–'
                   )}
                 </dd>
-                {disk !== undefined && (
+                {node.alive && disk !== undefined && (
                   <>
                     <dt title="Room for replicas, within the free space and the size limit">Disk</dt>
                     <dd>
@@ -105,6 +105,7 @@ const expandedStepsMax = 5
 /** The progress of new replicas. A shard's `copying` names the nodes that are building one. */
 export function Moves({ status, replicas }: Props) {
   const nodeNumbers = new Map(status.nodes.map(({ name, number }) => [name, number]))
+  const downNames = status.nodes.filter(isDown).map(({ name }) => name)
   const moves = status.shards.flatMap(({ copying }, shard) => copying.map((node) => ({ shard, node })))
   if (moves.length === 0 && status.settled) return null
   return (
@@ -119,7 +120,7 @@ export function Moves({ status, replicas }: Props) {
                 <td>{shard}</td>
                 <td class="name">{node}</td>
                 <td class={styles.progress}>
-                  <CopyProgress replica={replica} />
+                  {downNames.includes(node) ? 'the node is down' : <CopyProgress replica={replica} />}
                 </td>
               </tr>
             )

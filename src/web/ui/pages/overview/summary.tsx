@@ -3,6 +3,7 @@
 // Sites are all checks and blackbox probes. Blind spots are faults that keep alerts from firing or
 // arriving. `combined` joins named expressions into one query, whose result has their names in the label `tag`. An
 // alert's `fate` is `active` unless it is suppressed.
+import { checkMetrics } from '../../../../../protocols/http/checks.ts'
 import type {
   AlertCounts,
   SeriesData,
@@ -31,10 +32,15 @@ const downExpr = (metric: string, team: Team): string =>
   `count(${seriesOf(metric, team)}) - sum(${seriesOf(metric, team)})`
 const scrapedSeriesExpr = (team: Team): string => `sum(${seriesOf('scrape_samples_post_metric_relabeling', team)})`
 
+/** Sites whose scrape works are left to their own tile. Among the targets, even a failing one would count as up. */
+const scrapedSitesExpr = (team: Team): string =>
+  `count(${seriesOf('up', team)} == 1 and on (job, instance) (probe_success or ${checkMetrics.info}))`
+
 const totalsQuery = (team: Team): string =>
   combined({
     targets: `count(${seriesOf('up', team)})`,
     down: downExpr('up', team),
+    sites: scrapedSitesExpr(team),
     series: scrapedSeriesExpr(team),
     ...(team !== null && { downWithoutTeam: downExpr('up', noTeam) }),
   })
@@ -65,7 +71,7 @@ export function Summary({ everything, team, blindSpots, range }: Props) {
 
   const health = healthOf(view, blindSpots, totals, hive)
   const withoutTeam = () =>
-    teamHealthOf(viewOfTeam(everything, noTeam), { total: 0, down: totalOf(totals, 'downWithoutTeam') })
+    teamHealthOf(viewOfTeam(everything, noTeam), { total: 0, sites: 0, down: totalOf(totals, 'downWithoutTeam') })
   const { level, text } = team === null ? headlineOf(health) : teamHeadlineOf(team, health, withoutTeam())
   const pendingCount = alerts.all.length - alerts.firing.length
   const suppressedCount = health.alerts.filter((state) => state === 'suppressed').length
@@ -170,7 +176,11 @@ function healthOf(
 ): Health {
   const { alerts, targets, sites, machines } = view
   return {
-    ...teamHealthOf(view, { total: totalOf(totals, 'targets'), down: totalOf(totals, 'down') }),
+    ...teamHealthOf(view, {
+      total: totalOf(totals, 'targets'),
+      sites: totalOf(totals, 'sites'),
+      down: totalOf(totals, 'down'),
+    }),
     data: reliabilityOf([
       alerts.loaded,
       alerts.incidents,
@@ -194,12 +204,16 @@ function healthOf(
 /** @param upSeries the counts of the series `up`, which also has the targets of agents that send by remote write. */
 function teamHealthOf(
   { alerts, targets, sites, machines }: View,
-  upSeries: Readonly<{ total: number; down: number }>,
+  upSeries: Readonly<{ total: number; sites: number; down: number }>,
 ): TeamHealth {
   const { up = 0, down = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
   return {
     alerts: alertsOf(alerts),
-    targets: { total: Math.max(up + down + unknown, upSeries.total), down: Math.max(down, upSeries.down), unknown },
+    targets: {
+      total: Math.max(up + down + unknown, upSeries.total) - upSeries.sites,
+      down: Math.max(down, upSeries.down),
+      unknown,
+    },
     sites: {
       noun: sites.noun,
       total: sites.all.length,

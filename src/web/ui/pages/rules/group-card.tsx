@@ -208,7 +208,7 @@ function RuleRow({ group, rule, isEditable, changed }: RowProps) {
       </span>
       <div class={styles.body}>
         <pre>
-          <Highlighted text={rule.query} language="promql" />
+          <Long text={rule.query} show={(part) => <Highlighted text={part} language="promql" />} />
         </pre>
         {showsAnnotations && (
           <dl>

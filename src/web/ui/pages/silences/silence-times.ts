@@ -38,7 +38,7 @@ export function readStart(text: string, nowMs: number): number | null {
     const isNamedDay = dayWord === 'tomorrow' ? daysAhead === 1 : dayNames[day.getUTCDay()]!.startsWith(dayWord)
     if (!isNamedDay) continue
 
-    const ms = readTime(`${day.toISOString().slice(0, 10)} ${clock.padStart(5, '0')}`)
+    const ms = readTime(`${day.toISOString().slice(0, 10)} ${clock}`)
     if (ms === null || ms > nowMs) return ms
   }
   return null
