@@ -73,6 +73,8 @@ const absentNotice =
   'Some nodes lack --alertmanager.config.file: the alerts of their rule groups do not reach this Alertmanager.'
 const failingNotice =
   'Cannot get the Alertmanager state of some running nodes: silenced alerts may notify, and notifications may repeat.'
+const outsideNotice =
+  'This node has left its hive, so its silences, alerts and incidents may be outdated. Use another node.'
 
 export class EmbeddedPeer implements Peer {
   readonly name: string
@@ -111,6 +113,7 @@ export class EmbeddedPeer implements Peer {
   /** Until when rules may confirm the stored alerts, on the monotonic clock. */
   #confirmingUntilMs = Infinity
   #areRulesRunning = false
+  #showsOutsideNotice = false
   /** For each notice, the addresses of the nodes that it was last shown for, joined by commas. */
   readonly #reportedNodes = new Map<string, string>()
 
@@ -310,6 +313,13 @@ export class EmbeddedPeer implements Peer {
   }
 
   #reportProblems(hive: HivePeer): void {
+    // Not logged, because a drain is no fault
+    if (this.#isOutsideHive !== this.#showsOutsideNotice) {
+      this.#showsOutsideNotice = this.#isOutsideHive
+      if (this.#isOutsideHive) this.#deps.notices?.add(outsideNotice, [this.name], manualTopics.alertmanagerInHive)
+      else this.#deps.notices?.remove(outsideNotice)
+    }
+
     const absentNodes = hive.addresses('absent')
     this.#report(absentNotice, absentNodes, absentNodes)
 

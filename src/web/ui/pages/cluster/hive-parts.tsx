@@ -180,7 +180,8 @@ export function Shards({
             <div>
               <b>Shard {number}</b>
               <span class="quiet">
-                {liveCount} of {replicationFactor} live
+                {/* A shard has a further replica while it moves */}
+{liveCount} of {Math.max(liveCount, replicationFactor)} live
               </span>
             </div>
             {replicas.map(({ node, kind, note }) => (
