@@ -502,6 +502,11 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     Object.assign(status, { cutOff: true })
     await other.getByText('This node has no contact with NATS').waitFor()
     expect(await other.innerText('main')).not.toContain('Monitoring continues')
+    // A shard that moves has more replicas than the replication factor
+    Object.assign(nodes[2], { alive: true })
+    shards[0].ready.push('c')
+    await other.getByRole('button', { name: 'Under-replicated' }).click()
+    await other.getByText('3 of 3 live').waitFor()
     await other.close()
   })
 

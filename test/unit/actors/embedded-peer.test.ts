@@ -130,13 +130,17 @@ it('fetches the state of the others after a stall', async () => {
 
 it('does not notify while it is drained, and waits for the others when it is restored', async () => {
   const world = memoryHive(2)
-  const [{ waitMs }] = [start(world, 0), start(world, 1)]
+  const [{ waitMs, notices }] = [start(world, 0), start(world, 1)]
+  const notice = expect.stringContaining('has left its hive')
   await waitMs()
+  expect(notices.add).not.toHaveBeenCalled()
   world.setState(1, 'left')
   expect(await waitMs()).toBeNull()
+  expect(notices.add.mock.calls).toEqual([[notice, expect.any(Array), manualTopics.alertmanagerInHive]])
   world.unreachable.add(2)
   world.setState(1, 'member')
   expect(await waitMs()).toBe(15_000)
+  expect(notices.remove).toHaveBeenCalledWith(notice)
 })
 
 const returned = { lastHold: { startMs: 1 } }
