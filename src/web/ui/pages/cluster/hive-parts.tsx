@@ -181,7 +181,7 @@ export function Shards({
               <b>Shard {number}</b>
               <span class="quiet">
                 {/* A shard has a further replica while it moves */}
-{liveCount} of {Math.max(liveCount, replicationFactor)} live
+                {liveCount} of {Math.max(liveCount, replicationFactor)} live
               </span>
             </div>
             {replicas.map(({ node, kind, note }) => (
