@@ -57,7 +57,7 @@ export function Account() {
 
 const accessOf = ({ rights, tenants }: CallerData): string => JSON.stringify([rights, tenants])
 
-/** Pages offer what the user was allowed when they were loaded. Another tab may since have signed in as another user. */
+/** Pages offer the rights that the user had when they were loaded. Another tab may since have signed in anew. */
 export function ChangedCaller() {
   const current = useApiState<CallerData>('api/promhive/caller', { everyMs: 15_000 }).answer?.data
   if (caller === null || current === undefined) return null
