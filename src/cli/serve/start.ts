@@ -10,7 +10,7 @@ import { isLoopback } from '../../core/model/net/address.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 import { replaceFiles } from '../../core/ports/node/files/replace-files.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
-import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
+import { commandLineForApi, parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { appliesAccessFile } from '../../server/embedded-listeners.ts'
 import { isPrivate } from '../init/loopback.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
@@ -75,6 +75,15 @@ export function planStart(commandLine: readonly string[], directory: string): St
 
   if (!givenFlags.every((word) => /^--.+$/.test(word)))
     return { kind: 'problem', text: `${saveFlag} needs each flag as one word, such as --web.listen-address=:9090` }
+  const shownFlags = commandLineForApi(givenFlags)
+  const secretFlag = givenFlags.find((word, i) => word !== shownFlags[i])
+  if (secretFlag !== undefined)
+    return {
+      kind: 'problem',
+      text:
+        `cannot save --${flagName(secretFlag)}: it may contain a secret, and git and other users can read ${startFile}. ` +
+        'Put the secret in a file, as with --objstore.config-file, or add the flag by hand',
+    }
   // Some flags are only allowed on the command line
   const nextStart = planWithFile(withReplacedFlags(text, givenFlags), [], directory)
   if (nextStart.kind !== 'serve')

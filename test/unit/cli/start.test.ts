@@ -66,9 +66,21 @@ it.each([
   [['--web.listen-address', '127.0.0.1:1'], 'as one word'],
   [['--web.page-title=a\n--web.enable-admin-api'], 'as one word'],
   [['--alertmanager.web.listen-address=:9093', '--web.enable-silences'], 'the next start would fail'],
+  [['--objstore.config={type: S3, config: {secret_key: hunter2}}'], '--objstore.config: it may contain a secret'],
+  [['--cluster.nats=nats://a:4222,nats://me:hunter2@b:4222'], '--cluster.nats: it may contain a secret'],
+  [['--web.external-url=http://me:hunter2@localhost:9090'], '--web.external-url: it may contain a secret'],
 ])('refuses to save %j', (given, problem) => {
   const start = planStart(['--save', ...given], initialized().path)
   expect(start).toEqual({ kind: 'problem', text: expect.stringContaining(problem) })
+  expect(start.text).not.toContain('hunter2')
+})
+
+it('saves flags in a file with CRLF and a byte order mark', () => {
+  const { path } = initialized()
+  const asOnWindows = (lines: readonly string[]): string => `\ufeff${lines.join('\r\n')}\r\n`
+  writeFileSync(join(path, startFile), asOnWindows(['--log.level=info', '--config.file=p.yml']))
+  planStart(['--save', '--log.level=warn'], path).save()
+  expect(readFileSync(join(path, startFile), 'utf8')).toBe(asOnWindows(['--config.file=p.yml', '--log.level=warn']))
 })
 
 it('listens on all addresses only if the web configuration has users', () => {
