@@ -81,8 +81,8 @@ export function planStart(commandLine: readonly string[], directory: string): St
     return {
       kind: 'problem',
       text:
-        `cannot save --${flagName(secretFlag)}: it may contain a secret, and git and other users can read ${startFile}. ` +
-        'Put the secret in a file, as with --objstore.config-file, or add the flag by hand',
+        `cannot save --${flagName(secretFlag)}: it may contain a secret, and git and other users can read ` +
+        `${startFile}. Put the secret in a file, as with --objstore.config-file, or add the flag by hand`,
     }
   // Some flags are only allowed on the command line
   const nextStart = planWithFile(withReplacedFlags(text, givenFlags), [], directory)
