@@ -100,10 +100,7 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     const { shell } = site
     const trial = /^promhive try .*/m.exec(manual)![0]
     await shell(`systemd-run --unit=trial ${trial} --web.listen-address=127.0.0.1:9099`)
-    const printedUrl = `journalctl -u trial | grep -om1 'http://127.0.0.1:9099/[0-9a-f]*'`
-    await soon('the trial compares', async () =>
-      (await shell(`curl -sf "$(${printedUrl})/api/promhive/trial"`)).includes('"equal"'),
-    )
+    await site.untilTrialCompares()
     await shell('systemctl stop trial')
 
     const expectFirstPeriod = await samplesSoFar()
@@ -228,6 +225,25 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     await site.shell('mv /etc/prometheus/prometheus.yml{.kept,}')
     await expectServices('promhive')
     await site.outage('eighth')
+  })
+
+  it("stays with Promhive if Prometheus' retention would delete samples", async () => {
+    const { shell } = site
+    const processId = (): Promise<string> => shell('systemctl show -p MainPID promhive')
+    const before = await processId()
+    const setRetention = (flag: string): void =>
+      site.write('/etc/default/prometheus', `ARGS="--storage.tsdb.${flag}"\n`)
+
+    setRetention('retention.time=1h')
+    await expect(shell(back)).rejects.toThrow(/would delete the oldest[^]*of Prometheus is 1h[^]*--accept-losses/)
+    expect(await shell(`${back} --accept-losses --dry-run`)).toContain('WARNING: Prometheus would delete the oldest')
+    setRetention('retention.size=1KB')
+    await expect(shell(back)).rejects.toThrow('retention.size of Prometheus')
+    setRetention('retention=1y')
+    expect(await shell(`${back} --dry-run`)).not.toContain('would delete')
+
+    await expectServices('promhive')
+    expect(await processId()).toBe(before)
   })
 
   it('goes back from a Promhive that has crashed and cannot start, and adds the samples once it can read them', async () => {

@@ -90,6 +90,14 @@ export async function startSite(name: string, configuration: Record<string, stri
       shop.brokenParts.add(part)
     },
 
+    /** The trial must run as the unit `trial`, on port 9099. */
+    async untilTrialCompares(): Promise<void> {
+      const printedUrl = `journalctl -u trial | grep -om1 'http://127.0.0.1:9099/[0-9a-f]*'`
+      await soon('the trial compares', async () =>
+        (await shell(`curl -sf "$(${printedUrl})/api/promhive/trial"`)).includes('"equal"'),
+      )
+    },
+
     /** Runs a command, and kills it when it prints this text. Fails if it never does. */
     killAt: (command: string, text: string, signal = 'KILL'): Promise<string> =>
       shell(`exec 3< <(exec ${command}); pid=$!

@@ -80,8 +80,7 @@ describe.skipIf(process.env['DEBIAN_MACHINES'] === undefined).each(setups)(
       // The trial compares past results
       await soon('Prometheus has a past', async () => (await query(site.machine, 'shop_broken offset 70s')).length > 0)
       await follow(`systemd-run --unit=trial ${trial} ${login} --web.listen-address=127.0.0.1:9099`)
-      const report = () => site.shell('curl -sf http://127.0.0.1:9099/api/promhive/trial')
-      await soon('the trial compares', async () => (await report()).includes('"equal"'))
+      await site.untilTrialCompares()
       await site.outage('trial')
       await site.shell('systemctl stop trial')
     })
