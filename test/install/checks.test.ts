@@ -56,7 +56,7 @@ describe.skipIf(isSkipped)('checks (skipped unless run by npm run test:debian)',
     await shell('promhive migrate --yes')
 
     expect(await shell('umask 077; promhive add tcp://shop:8000')).toMatch(/job_name: checks[^]*Reloaded the service/)
-    const [report] = /curl .*/.exec(await shell('umask 077; promhive add cron://backup --every=1d'))!
+    const [report] = /(?<=YOUR-COMMAND; ).*/.exec(await shell('umask 077; promhive add cron://backup --every=1d'))!
     await soon('the report is accepted', () => shell(`false || ${report}; echo accepted`))
     await soon('the page', () => JSON.stringify(pages).includes('cron://backup has failed: exit code 1'))
     await shell(`true; ${report}`)
