@@ -6,7 +6,7 @@
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-tests=(tutorial checks target-editing users variables migrate migrated-upgrade hive readme)
+tests=(tutorial service-upgrade checks target-editing users variables migrate migrated-upgrade hive readme)
 if [ -e "test/install/${1:-}.test.ts" ]; then
   tests=("$1")
   shift
@@ -40,6 +40,7 @@ package_release() {
 
 if [[ $files = *tutorial* ]]; then package_release 0.3.0 69c792d5; fi
 if [[ $files = *migrated-upgrade* ]]; then package_release 0.7.0 6b3aa632 --nats-server="$(command -v nats-server)"; fi
+if [[ $files = *service-upgrade* ]]; then package_release 0.11.0 c28dd5c1 --nats-server="$(command -v nats-server)"; fi
 rm -f "$base"/srv/promhive*
 node test/support/build.ts
 npm run -s package -- --quick --nats-server="$(command -v nats-server)" --output="$base/srv"

@@ -153,6 +153,7 @@ export const stepsOf = (commit: string): readonly Step[] => [
   onKubelet('kubelet-probes', 'readiness', 'busy'),
   onKubelet('kubelet-blind-spots', 'blind-spots'),
   onDebian('debian', 'tutorial'),
+  onDebian('debian-upgrade', 'service-upgrade'),
   onDebian('debian-checks', 'checks'),
   onDebian('debian-editing', 'target-editing'),
   onDebian('debian-users', 'users'),
