@@ -1,5 +1,6 @@
 // Incidents, acknowledgements, records of rules and the claim in a bucket, which exist since 0.5.0, continue after an
-// upgrade. Without LONG=1, only a single server of the last release is upgraded, after a clean shutdown.
+// upgrade. Without LONG=1, only a single server of the last release is upgraded, after a clean shutdown. ROWS
+// selects shapes by a regular expression.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -67,7 +68,7 @@ const shapes = [
   { name: 'a server', size: 1, signal: 'SIGTERM' },
   { name: 'a killed server', size: 1, signal: 'SIGKILL' },
   { name: 'a hive', size: 2, signal: 'SIGTERM' },
-]
+].filter(({ name }) => new RegExp(process.env['ROWS'] ?? '').test(name))
 
 describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
   'from %s',

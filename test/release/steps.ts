@@ -50,6 +50,8 @@ const upgrade = (name: string, ...files: string[]): Step => ({
   peers: [lastRelease, nats],
 })
 
+const withRows = (pattern: string, step: Step): Step => ({ ...step, command: `ROWS='${pattern}' ${step.command}` })
+
 const inContainers = (name: string, ...files: string[]): Step => ({
   name,
   command: `CONTAINERS=1 ${vitest(...files.map((file) => `containers/${file}`))} --no-file-parallelism`,
@@ -112,7 +114,10 @@ export const stepsOf = (commit: string): readonly Step[] => [
   onNode('node-newest', 'latest'),
   upgrade('upgrade-data', 'e2e/upgrade.long.test.ts'),
   upgrade('upgrade-deletions', 'e2e/upgrade-deletions'),
-  upgrade('upgrade-alerts', 'e2e/upgrade-alerts', 'compatibility/mixed-'),
+  upgrade('upgrade-init', 'compatibility/init-files'),
+  withRows('a (server|hive)', upgrade('upgrade-alerts', 'e2e/upgrade-alerts', 'compatibility/mixed-')),
+  // Each of these servers waits until its claim in the bucket has expired
+  withRows('a killed server', upgrade('upgrade-killed', 'e2e/upgrade-alerts')),
   // It bounds the gaps in scrapes, so it must not run beside the other upgrades
   upgrade('hive-upgrade', 'e2e/hive-upgrade'),
   {

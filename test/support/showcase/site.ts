@@ -73,6 +73,7 @@ export async function startSite(directory: string, port: number) {
   if (!existsSync(file('prometheus.yml'))) {
     const answers = [
       `--webhook=http://${at('webhook')}/`,
+      `--heartbeat=http://${at('webhook')}/`,
       `--blackbox=${at('blackbox')}`,
       `--ports=${port + offsets['web-1']}`,
     ]
@@ -82,19 +83,24 @@ export async function startSite(directory: string, port: number) {
     config.scrape_configs = config.scrape_configs.filter((job) => job.job_name !== 'node')
     writeFileSync(file('prometheus.yml'), stringify(config))
     const add = (...parameters: string[]) => promhive('add', `--directory=${directory}`, '--force', ...parameters)
-    for (const name of machines) await add(at(name), `--name=${name}`)
-    await add(at('shop-1'), '--name=web-1', '--job=shop')
-    await add(at('shop-2'), '--name=web-2', '--job=shop')
+    // All have the same host, so they would otherwise count as one machine
+    const named = (name: string): string[] => [`--name=${name}`, `--machine=${name}`]
+    for (const name of machines) await add(at(name), ...named(name))
+    await add(at('shop-1'), ...named('web-1'), '--job=shop')
+    await add(at('shop-2'), ...named('web-2'), '--job=shop')
     // Nothing listens there
-    await add(at('backup'), '--name=backup-1', '--job=backup')
-    await add(`http://${at('shop-1')}/`, '--name=shop.example.org')
-    await add(`http://${at('shop-2')}/cart`, '--name=pay.example.org')
+    await add(at('backup'), ...named('backup-1'), '--job=backup')
+    await add(`http://${at('shop-1')}/`, '--name=shop.example.org', '--machine=web-1')
+    await add(`http://${at('shop-2')}/cart`, '--name=pay.example.org', '--machine=web-2')
     writeFileSync(file('rules/shop.yml'), shopRules)
-    const receivers = ['team', 'pager'].map((name) => ({
+    const receivers = ['team', 'pager', 'heartbeat'].map((name) => ({
       name,
       webhook_configs: [{ url: `http://${at('webhook')}/` }],
     }))
-    const routes = [{ matchers: ['severity=critical'], receiver: 'pager' }]
+    const routes = [
+      { matchers: ['alertname=Watchdog'], receiver: 'heartbeat', repeat_interval: '1m' },
+      { matchers: ['severity=critical'], receiver: 'pager' },
+    ]
     const route = { receiver: 'team', group_by: ['alertname'], group_wait: '10s', group_interval: '1m', routes }
     writeFileSync(file('alertmanager.yml'), stringify({ route, receivers }))
     writeFileSync(file('blackbox.yml'), 'modules: { http_2xx: { prober: http, http: { preferred_ip_protocol: ip4 } } }')
