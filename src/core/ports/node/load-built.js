@@ -184,6 +184,7 @@ function storeCodeLater(path, script, sourceCrc) {
     setFlagsFromString('--no-flush-bytecode')
     // Compiled code is accepted only with the flags with which it was compiled, and at a start there are none
     const storeWithStartFlags = () => {
+      process.off('exit', storeWithStartFlags)
       setFlagsFromString('--flush-bytecode')
       withoutHeapFlags(storeCode)
     }
