@@ -42,7 +42,8 @@ it('keeps the secrets of a check through a change and a restart, and shows them 
   const routes = join(cwd, 'alertmanager.yml')
   writeFileSync(routes, readFileSync(routes, 'utf8').replace(/(group_wait|group_interval): \w+/g, '$1: 1s'))
   writeFileSync(join(cwd, 'headers'), 'X-Key: header-s3cret\n')
-  await promhive('add', `${siteUrl}/page?token=url-s3cret`, '--headers-file=headers')
+  // On the machine of the missing node exporter, a quick run would make both failures one outage
+  await promhive('add', `${siteUrl}/page?token=url-s3cret`, '--headers-file=headers', '--machine=web')
   rmSync(join(cwd, 'headers'))
 
   const start = () => new Process('sh', ['-c', 'cd "$0" && exec "$@" start', cwd, node, program])
