@@ -99,6 +99,11 @@ describe.skipIf(natsMissing !== '')(`the backlog of remote write ${natsMissing}`
     for (let timeMs = startMs + hourMs; timeMs < Date.now(); timeMs += hourMs / 6)
       expect(await writeNow(node, timeMs, 'later')).toBe(204)
 
+    // The hours have passed in less than a second, so the senders have yet to tell each other what they wait with
+    const pending = 'prometheus_remote_storage_samples_pending.*'
+    for (const name of ['a', 'b']) await expect.poll(() => hive.servers[name].metric(pending)).toBeGreaterThan(0)
+    await sleep(3_000)
+
     // Prometheus refuses samples that are an hour behind its newest one
     line.failsOnlyFor = 'single_server'
     await sleep(10_000)

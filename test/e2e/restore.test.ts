@@ -73,7 +73,8 @@ it('a restored installation has its users, silences and old samples, and pages',
   const choices = `--webhook=${pager} --no-test --ports=${await freePort()} --interval=3s --down-after=6s`
   expect(await promhive(path, `init original ${choices} ${addresses} --password-file=password`)).toMatch(/^0: /)
   expect(await promhive(original, 'user add ann --role=viewer --password-file=../password')).toMatch(/^0: /)
-  expect(await promhive(original, `add ${site}`)).toMatch(/^0: /)
+  // On the machine of the missing node exporter, a quick run would make both failures one outage
+  expect(await promhive(original, `add ${site} --machine=web`)).toMatch(/^0: /)
   const routes = join(original, 'alertmanager.yml')
   fs.writeFileSync(routes, fs.readFileSync(routes, 'utf8').replace(/(group_wait|group_interval): \w+/g, '$1: 1s'))
   fs.writeFileSync(join(path, 'limits.yml'), '{}')
