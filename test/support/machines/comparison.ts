@@ -61,7 +61,7 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
   }
   if (heartbeatGap.hiveMs > heartbeatGap.pairMs + laterMsMax)
     problems.push(`no heartbeat for ${seconds(heartbeatGap.hiveMs)}`)
-  if (!blindsAServer) problems.push(...checkFalsePages(site, startMs))
+  if (!blindsAServer) problems.push(...checkFalsePages(site, event, startMs))
   const [page, resolution] = (['page', 'resolution'] as const).map((kind) => ({
     hiveMs: Math.max(...faults.map((fault) => fault[kind].hiveMs)),
     pairMs: Math.max(...faults.map((fault) => fault[kind].pairMs)),
@@ -164,9 +164,10 @@ function checkDelays({ pagers: { hive, pair } }: Site, changes: readonly Change[
 /**
  * Finds resolutions of alerts that have never ended, and pages without an outage, unless the pair has sent them too.
  */
-function checkFalsePages(site: Site, startMs: number): string[] {
+function checkFalsePages(site: Site, { blindSpot }: MachineEvent, startMs: number): string[] {
   const lasting = [heartbeat, ...site.alertsOf('lasting')]
   const passing = [...site.alertsOf('earlier'), ...site.alertsOf('new')]
+  if (blindSpot !== undefined) passing.push(`BlindSpot ${blindSpot}`)
   const falseOf = ({ pages }: Pager): Set<string> => {
     const judged = pages.filter(({ atMs, alert }) => atMs >= startMs && !passing.includes(alert))
     const wrong = judged.filter(({ alert, status }) => status === (lasting.includes(alert) ? 'resolved' : 'firing'))

@@ -26,6 +26,8 @@ export type MachineEvent = Readonly<{
   buildUpMs?: number
   /** A server cannot see some samples, so that a pair, too, can send false pages and resolutions. */
   blindsAServer?: boolean
+  /** The kind of blind spot that the fault really is. Only the hive can page for it. */
+  blindSpot?: string
   /**
    * The pair then forgets its earlier alerts. The hive ends them after its warm-up, which only the recovery waits for.
    */
@@ -46,6 +48,7 @@ export const fills = (number: number): MachineEvent => ({
   name: `m${number} fills`,
   // Appends succeed until the last page of their file is full
   buildUpMs: 30_000,
+  blindSpot: 'failing-disk',
   async begin({ machines, deployment }) {
     const machine = machines[number - 1]
     const free = machine.fillDisk()

@@ -65,8 +65,8 @@ export class Targets {
   }
 }
 
-export const alertName = ({ alertname, outage, instance }: Readonly<Record<string, string>>): string =>
-  [alertname, outage, instance].filter(Boolean).join(' ')
+export const alertName = ({ alertname, outage, instance, kind }: Readonly<Record<string, string>>): string =>
+  (alertname === 'BlindSpot' ? [alertname, kind] : [alertname, outage, instance]).filter(Boolean).join(' ')
 
 export function alertsOf(outage: Outage, hasSender: boolean): string[] {
   if (outage === 'continuing') {
