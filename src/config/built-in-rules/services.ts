@@ -50,7 +50,7 @@ function serviceDown(service: Service, upMetric: string, settings: RuleSettings)
     name: downAlertOf(service),
     expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric, { hasOwnLabels: true }),
     ...outage,
-    forMs: 2 * minuteMs,
+    forMs: Math.min(2 * minuteMs, settings.downAfterMs),
     summary: `${subject} is not responding, or refuses its exporter at {{ $labels.instance }}`,
     runbook: 'runbook-targets#a-service-is-down',
     // Exporters without a job get rules too, because `promhive add` may find them later

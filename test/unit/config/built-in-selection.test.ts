@@ -79,6 +79,14 @@ describe('the section', () => {
     expect(load({ built_in_rules: section }, printed()).names).toEqual(builtIn.names)
   })
 
+  it.each([
+    ['20s', 20_000],
+    ['5m', 120_000],
+  ])('with a down_after of %s, pages for a service after %i ms', (downAfter, forMs) => {
+    const { named } = load({ built_in_rules: { all: true, down_after: downAfter } })
+    expect(named('PostgresDown')).toMatchObject([{ forMs }])
+  })
+
   it('turns off rules, also those of a hive, and warns of a mistyped name', () => {
     const disabled = ['CpuBusy', 'TargetDown', 'HiveSplit', 'PushIsStale', 'CpuBussy']
     const { loaded, settings } = load({ built_in_rules: { all: true, disabled } }, [targetDown])
