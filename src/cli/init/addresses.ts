@@ -43,3 +43,10 @@ export const browserUrlOf = (address: string): string => `http://${address.repla
 
 /** The path below which a server with this external URL serves: '' or `/promhive`. */
 export const pathPrefixOf = (externalUrl: string): string => new URL(externalUrl).pathname.replace(/\/$/, '')
+
+/** Likewise for the flags `route-prefix` and `external-url`, each of which may be empty. */
+export function servedPrefixOf(routePrefix: string, externalUrl: string): string {
+  const path = routePrefix || (URL.parse(externalUrl)?.pathname ?? '')
+  const segments = path.split('/').filter(Boolean)
+  return segments.map((segment) => `/${segment}`).join('')
+}

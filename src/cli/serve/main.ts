@@ -263,7 +263,7 @@ export async function serve(
     const socket = settings.flags['config.reload-socket']
     if (socket !== '') void listenForReloads(socket, reload, logger)
     if (checkRestart !== undefined) void stopRequests.listenForRestarts(settings.dataDirectory, checkRestart, logger)
-    if (saveFlags !== undefined) saveAndLog(saveFlags, logger)
+    if (saveFlags !== undefined) saveAndReload(saveFlags, reload, logger)
     if (isInstallation(settings, isStart)) void listenForBackups(settings.dataDirectory, server, logger)
   }
 
@@ -281,10 +281,12 @@ export async function serve(
   return exitCodes.success
 }
 
-function saveAndLog(saveFlags: () => void, logger: Logger): void {
+function saveAndReload(saveFlags: () => void, reload: () => Promise<unknown>, logger: Logger): void {
   try {
     saveFlags()
     logger.info({ file: startFile }, 'Saved the flags')
+    // The jobs that scrape this server may have changed with them
+    void reload()
   } catch (thrown) {
     logger.error({ err: messageOf(thrown) }, 'The flags are not saved, and apply only until the server stops')
   }

@@ -8,7 +8,7 @@ import { unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
-import { replaceFiles } from '../../core/ports/node/files/replace-files.ts'
+import { replaceFiles, type FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import { commandLineForApi, parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { appliesAccessFile } from '../../server/embedded-listeners.ts'
@@ -24,6 +24,7 @@ import {
   withOverrides,
   withReplacedFlags,
 } from '../init/start-file.ts'
+import { withMovedScrapes } from './moved-scrapes.ts'
 
 /** The flags that let a visitor change something. */
 const writingFlags = [
@@ -88,13 +89,31 @@ export function planStart(commandLine: readonly string[], directory: string): St
   const nextStart = planWithFile(withReplacedFlags(text, givenFlags), [], directory)
   if (nextStart.kind !== 'serve')
     return { kind: 'problem', text: `cannot save these flags, because the next start would fail:\n${nextStart.text}` }
-  return { ...start, save: () => saveFlags(join(directory, startFile), givenFlags) }
+  return { ...start, save: () => saveFlags(directory, givenFlags) }
 }
 
-function saveFlags(path: string, flags: readonly string[]): void {
+function saveFlags(directory: string, flags: readonly string[]): void {
+  const path = join(directory, startFile)
   const before = readFileSync(path)
-  replaceFiles([{ path, before, text: withReplacedFlags(decodeText(before), flags) }])
+  const text = withReplacedFlags(decodeText(before), flags)
+  replaceFiles([...changesOfConfig(directory, decodeText(before), text), { path, before, text }])
 }
+
+/** @param oldText the content of `startFile` before the change, and `newText` after it. */
+function changesOfConfig(directory: string, oldText: string, newText: string): FileChange[] {
+  const old = parse(flagsIn(oldText))
+  const saved = parse(flagsIn(newText))
+  if (old.kind !== 'flags' || saved.kind !== 'flags') return []
+
+  const path = resolve(directory, saved.flags['config.file'])
+  const before = unlessAbsent(() => readFileSync(path))
+  if (before === null) return []
+  const text = withMovedScrapes(decodeText(before), old.flags, saved.flags)
+  return text === decodeText(before) ? [] : [{ path, before, text }]
+}
+
+const parse = (argv: readonly string[]): ReturnType<typeof parseServeFlags> =>
+  parseServeFlags(argv, { program: 'promhive start', version: '' })
 
 /** @param text the content of `startFile`. */
 function planWithFile(text: string, commandLine: readonly string[], directory: string): Start {
@@ -103,7 +122,7 @@ function planWithFile(text: string, commandLine: readonly string[], directory: s
   if (problem !== null) return { kind: 'problem', text: problem }
 
   const argv = withOverrides(fileFlags, commandLine)
-  const parsed = parseServeFlags(argv, { program: 'promhive start', version: '' })
+  const parsed = parse(argv)
   // If the flags are invalid, `serve` parses them again and reports the error
   if (parsed.kind !== 'flags') return { kind: 'serve', argv }
 

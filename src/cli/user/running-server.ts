@@ -11,7 +11,7 @@ import { nodeHost } from '../../core/ports/node/host.ts'
 import { isLocked } from '../../core/ports/node/lock.ts'
 import { isRunning } from '../../core/ports/systemd.ts'
 import type { ReloadResult } from '../../server/reload-socket.ts'
-import { isOfThisMachine, reachableAddress } from '../init/addresses.ts'
+import { isOfThisMachine, reachableAddress, servedPrefixOf } from '../init/addresses.ts'
 import { restartSocketOf } from '../init/start-file.ts'
 import { serviceUnit } from '../join/node-service.ts'
 import { sleep, toolPorts } from '../tool/tool-io.ts'
@@ -91,8 +91,8 @@ export async function getWithoutLogin(
   const address = reachableAddress(flags['web.listen-address'][0] ?? '')
   if (!isOfThisMachine(address)) return null
 
-  const prefix = flags['web.route-prefix'] || (URL.parse(flags['web.external-url'])?.pathname ?? '')
-  const base = [`${servesTls ? 'https' : 'http'}://${address}`, ...prefix.split('/').filter(Boolean)].join('/')
+  const prefix = servedPrefixOf(flags['web.route-prefix'], flags['web.external-url'])
+  const base = `${servesTls ? 'https' : 'http'}://${address}${prefix}`
   const client = toolPorts.http.client({
     ...defaultHttpClientOptions,
     followRedirects: false,
