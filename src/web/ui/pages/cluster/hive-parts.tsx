@@ -150,6 +150,7 @@ function CopyProgress({ replica }: Readonly<{ replica: ReplicaStatus | undefined
         <ShareBar shares={[['plain', replica.bytesFetched]]} total={replica.bytesAll} />
       </>
     )
+  if (replica?.behind === 1) return 'catching up, 1 record behind'
   if (replica !== undefined && replica.behind > 0) return `catching up, ${countText(replica.behind)} records behind`
   return <span class="quiet">starting</span>
 }
